@@ -247,7 +247,7 @@ function observerParts(wiring: Wiring, { drivers, machineEvents, guestRecords, s
     renewedAt: lrm.renewedAt,
     onChange: lrm.onChange,
     mayBeRestored: lrm.mayBeRestored,
-    mayMissRuns: () => Boolean(wiring.host.ledger.verification.unheard?.length),
+    skippedRun: () => wiring.host.ledger.skippedRun,
     moveReports,
     drivers,
     guestRecords,

@@ -151,7 +151,20 @@ function dataOn(node: string, guest: Guest, sources: DataSources, facts: GuestFa
     older.push(disk);
   }
   if (older[0] === undefined || (unknownRun === undefined && areInSync(older, guest))) return NEWEST;
-  return { ...usable(older[0], unknownRun ?? currentRun(guest), sources.wallMs), ...(isOutdated && { isOutdated }) };
+  const lastRun = unknownRun ?? (hasOtherOwner(older[0], guest, sources) ? undefined : currentRun(guest));
+  return { ...usable(older[0], lastRun, sources.wallMs), ...(isOutdated && { isOutdated }) };
+}
+
+/**
+ * Whether the guest has run both on this disk and on its last node's, under one number. An etcd restore has then erased
+ * the run on this disk, which lacks the writes of the other.
+ */
+function hasOtherOwner(disk: DiskReport, guest: Guest, { inventories }: DataSources): boolean {
+  if (disk.role !== "Own") return false;
+  const { disks = [] } = inventories.find(({ metadata }) => metadata.name === guest.status?.lastNodeName)?.status ?? {};
+  return disksOf(guest, disks).some(
+    ({ volume, role, run }) => volume === disk.volume && role === "Own" && run === disk.run,
+  );
 }
 
 /** Whether another node has newer writes than this disk, from a guest run that the Guest's status does not show. */

@@ -117,23 +117,34 @@ describe("a guest that has moved since the backup of etcd", () => {
       assert.ok(times.length === 5 && !times.some((time) => time > "2026-01-01T00:01:00Z"), times.join());
     });
 
-  it("does not fail over to the disks of an erased run that a user has given up", async () => {
-    const steps = {
-      12: { op: "store.backup" },
-      15: power(false, "node1"),
-      60: power(false, "node2"),
-      62: [restore, power(true, "node1")],
-      100: power(true, "node2"),
-      130: power(false, "node1"),
-    };
-    const guest = { max_data_age: 60, writes_every: 1, jobs: { node2: { interval: 10 } } };
-    const world = await worldOf({ hosts: PAIR, guest, steps, until: 180 });
-    const events = await world.run();
-    assert.equal(world.recorder.violation, undefined);
-    const starts = events.flatMap(({ kind, node }) => (kind === "data.start" ? node : []));
-    assert.deepEqual(starts, ["node1", "node2", "node1"]);
-    assert.equal(world.api.all(HA_RESOURCES)[0].status.state, "Recovery");
-  });
+  const ERASED_RUNS = {
+    "a failover": { 15: power(false, "node1") },
+    ...(LONG && {
+      "a confirmation": {
+        15: power(false, ...PAIR),
+        17: power(true, "node2"),
+        45: { op: "node.confirm-off", node: "node1" },
+      },
+    }),
+  };
+  for (const [cause, erased] of Object.entries(ERASED_RUNS))
+    it(`does not fail over to the disks of an erased run after ${cause}, which a user has given up`, async () => {
+      const steps = {
+        ...erased,
+        12: { op: "store.backup" },
+        90: power(false, "node2"),
+        92: [restore, power(true, "node1")],
+        130: power(true, "node2"),
+        160: power(false, "node1"),
+      };
+      const guest = { max_data_age: 60, writes_every: 1, jobs: { node2: { interval: 10 } } };
+      const world = await worldOf({ hosts: PAIR, guest, steps, until: 210 });
+      const events = await world.run();
+      assert.equal(world.recorder.violation, undefined);
+      const starts = events.flatMap(({ kind, node }) => (kind === "data.start" ? node : []));
+      assert.deepEqual(starts, ["node1", "node2", "node1"]);
+      assert.equal(world.api.all(HA_RESOURCES)[0].status.state, "Recovery");
+    });
 
   it("gets no empty disks if the backup predates its first start", async () => {
     const want = (state) => ({ op: "service.want", service, state });

@@ -12,7 +12,6 @@ import {
   guestsByName,
   NODE_CHANGED,
   NOT_CONFIRMED,
-  UNSEEN_RUNS,
   volumesOf,
 } from "../../../crds/index.ts";
 import { classify, QuorateError } from "../../../lib/errors.ts";
@@ -36,8 +35,8 @@ export interface GuestWatchOptions extends GuestPollOptions, Pick<NodeContext, "
   readonly runOnDisks: (guest: Guest) => number;
   /** Whether this agent has yet to rule out an etcd restore. */
   readonly mayBeRestored: () => boolean;
-  /** Whether an absent host may know runs that an etcd restore has erased. */
-  readonly mayMissRuns: () => boolean;
+  /** The highest run number that an etcd restore may have erased without this host's knowledge. */
+  readonly skippedRun: () => number;
   /** Whether HA is about to start the guest, or keeps it running. */
   readonly isToStart: (guest: string) => boolean;
   /** Supplies the Guest's status fields and conditions about moves of its volumes to other storages. */
@@ -140,8 +139,7 @@ export class GuestWatch extends GuestPoll {
     if (this.#options.migrations.has(name))
       throw new QuorateError("Locked", `Guest "${name}" is in a live migration; try again when that has ended`);
     const { run, reservedRun = 0 } = guest.status ?? {};
-    const step = this.#options.mayMissRuns() ? UNSEEN_RUNS : 1;
-    return Math.max(run?.number ?? 0, reservedRun, this.#options.runOnDisks(guest)) + step;
+    return Math.max(run?.number ?? 0, reservedRun, this.#options.runOnDisks(guest), this.#options.skippedRun()) + 1;
   }
 
   /**

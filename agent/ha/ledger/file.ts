@@ -12,8 +12,8 @@ export interface StoredLedger {
   readonly activeBootId?: string | undefined;
   /** The nodes missing from corosync when this host last had quorum. Unset until the first etcd restore check. */
   readonly absent?: readonly string[] | undefined;
-  /** The absent nodes that a user has let this host continue without. They may know runs that no other host knows. */
-  readonly unheard?: readonly string[] | undefined;
+  /** New runs on this host get a higher number, because a host that it has continued without may know those up to it. */
+  readonly skippedRun?: number | undefined;
   /** One entry per Guest, least recently changed first. */
   readonly guests: readonly LedgerEntry[];
 }
@@ -44,7 +44,7 @@ const LEDGER = new StateFile<StoredLedger>(
     verifiedBootId: optional(text),
     activeBootId: optional(text),
     absent: optional(list(text)),
-    unheard: optional(list(text)),
+    skippedRun: optional(count),
     guests: list(ENTRY),
   }),
   ON_DAMAGE,

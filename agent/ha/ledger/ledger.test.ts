@@ -226,8 +226,8 @@ describe("after a boot, n1", () => {
         node: "n1",
         bootId: "b",
         clock: new ManualClock(),
-        ledger: { verification, setVerification: () => {} },
-        caches: { nodes: () => nodes, cluster: () => cluster },
+        ledger: { verification, setVerification: () => {}, skipRuns: () => {} },
+        caches: { nodes: () => nodes, cluster: () => cluster, guests: () => [] },
         members: () => members,
       });
       witnesses.observe("1.9");

@@ -29,7 +29,7 @@ interface LedgerOptions extends Pick<NodeContext, "namespace" | "host" | "clock"
   readonly caches: Pick<NodeCaches, "cluster" | "guests" | "resources">;
 }
 
-type Verification = Pick<StoredLedger, "verifiedBootId" | "absent" | "unheard">;
+type Verification = Pick<StoredLedger, "verifiedBootId" | "absent">;
 
 /** How often the Lease's renewal count is saved to disk while nothing else changes. */
 const IDLE_MS = 60_000;
@@ -103,14 +103,22 @@ export class Ledger {
   });
 
   get verification(): Verification {
-    const { verifiedBootId, absent, unheard } = this.#header;
-    return { verifiedBootId, absent, unheard };
+    return { verifiedBootId: this.#header.verifiedBootId, absent: this.#header.absent };
   }
 
-  setVerification(verifiedBootId: string | undefined, absent: readonly string[], unheard = this.#header.unheard): void {
-    if (isDeepStrictEqual(this.verification, { verifiedBootId, absent, unheard })) return;
+  setVerification(verifiedBootId: string | undefined, absent: readonly string[]): void {
+    if (isDeepStrictEqual(this.verification, { verifiedBootId, absent })) return;
     const activeBootId = verifiedBootId ?? this.#header.verifiedBootId ?? this.#header.activeBootId;
-    this.#header = { ...this.#header, verifiedBootId, activeBootId, absent, unheard };
+    this.#header = { ...this.#header, verifiedBootId, activeBootId, absent };
+    this.recordChange();
+  }
+
+  get skippedRun(): number {
+    return this.#header.skippedRun ?? 0;
+  }
+
+  skipRuns(upTo: number): void {
+    this.#header = { ...this.#header, skippedRun: Math.max(upTo, this.skippedRun) };
     this.recordChange();
   }
 

@@ -1,4 +1,4 @@
-import { type ClusterNode, HOST_OFF_ANNOTATION, hasJoinedCluster } from "../../../crds/index.ts";
+import { type ClusterNode, HOST_OFF_ANNOTATION, hasJoinedCluster, UNSEEN_RUNS } from "../../../crds/index.ts";
 import type { NodeCaches } from "../../caches.ts";
 import type { NodeContext } from "../../context.ts";
 import type { Ledger } from "./ledger.ts";
@@ -17,8 +17,8 @@ export interface WitnessReport {
 
 interface WitnessesOptions extends Pick<NodeContext, "node" | "clock"> {
   readonly bootId: string;
-  readonly ledger: Pick<Ledger, "verification" | "setVerification">;
-  readonly caches: Pick<NodeCaches, "cluster" | "nodes">;
+  readonly ledger: Pick<Ledger, "verification" | "setVerification" | "skipRuns">;
+  readonly caches: Pick<NodeCaches, "cluster" | "nodes" | "guests">;
   /** The other nodes that this host's corosync has as members. */
   readonly members: () => readonly string[];
 }
@@ -82,8 +82,17 @@ export class Witnesses {
     const members = this.#options.members();
     const isWaived = (name: string) => testimonies.some((each) => each.node === name && this.#isWaived(each));
     const awaited = missing.filter((node) => members.includes(node) || !isWaived(node));
-    if (awaited.length === 0) this.#record(missing);
-    return awaited.sort();
+    if (awaited.length > 0) return awaited.sort();
+    if (missing.length > 0) this.#skipRuns();
+    this.#record();
+    return [];
+  }
+
+  /** Keeps new runs above those that only a waived host may know, or its abandoned disks could rank as the newest. */
+  #skipRuns(): void {
+    const { caches, ledger } = this.#options;
+    const highest = Math.max(0, ...caches.guests().map(({ status }) => status?.run?.number ?? 0));
+    ledger.skipRuns(highest + UNSEEN_RUNS);
   }
 
   /** The nodes that object, or that have not renewed their Lease and may know more than those that have. */
@@ -123,14 +132,13 @@ export class Witnesses {
     return confirmation === term || (confirmation !== undefined && isNew);
   }
 
-  #record(waived: readonly string[] = []): void {
+  #record(): void {
     const { node: own, bootId, caches, ledger } = this.#options;
     const present = [own, ...this.#options.members()];
     const absent = caches.nodes().flatMap(({ metadata: { name } }) => (present.includes(name) ? [] : name));
     this.#confirmations = undefined;
     this.#rings.clear();
-    const unheard = absent.filter((name) => waived.includes(name) || ledger.verification.unheard?.includes(name));
-    ledger.setVerification(bootId, absent.sort(), unheard.sort());
+    ledger.setVerification(bootId, absent.sort());
   }
 }
 

@@ -4,7 +4,7 @@ export const IDLE_COLLABORATORS = {
   migrations: { has: () => false, isUnsettled: () => false },
   moveReports: { of: () => ({ findings: [] }) },
   runOnDisks: () => 0,
-  mayMissRuns: () => false,
+  skippedRun: () => 0,
   mayBeRestored: () => false,
   whySpared: () => undefined,
   isToStart: () => false,
