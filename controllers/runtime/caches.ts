@@ -82,7 +82,7 @@ export class ClusterCaches {
   readonly namespaces;
   /** The agents' CertificateSigningRequests. */
   readonly requests;
-  readonly #every: readonly Pick<WatchCache<KubeObject>, "start" | "stop" | "relist" | "synced">[];
+  readonly #every: readonly Pick<WatchCache<KubeObject>, "start" | "stop" | "relist" | "synced" | "predatesRestore">[];
 
   constructor(options: ClusterCachesOptions) {
     const cache = <T extends KubeObject>(type: ResourceType<T>, selector: { fieldSelector?: string } = {}) =>
@@ -120,6 +120,11 @@ export class ClusterCaches {
 
   get synced(): boolean {
     return this.#every.every((each) => each.synced);
+  }
+
+  /** Whether only some caches show an etcd restore yet. Together they then show a state that never existed. */
+  get areMixed(): boolean {
+    return this.#every.some((each) => each.predatesRestore);
   }
 
   /** Resolves when every cache has synced. */

@@ -158,6 +158,7 @@ class Runner<Memory, Facts extends object> {
   }
 
   async #reconcile(namespace: string, signal: AbortSignal): Promise<{ requeueAfterMs: number } | undefined> {
+    if (this.#caches.areMixed) return { requeueAfterMs: 250 };
     const { clock } = this.#parts;
     const changes = this.#changes.get(namespace) ?? 0;
     const now = { elapsedMs: clock.elapsedMs(), wallMs: clock.wallMs(), changes };

@@ -329,8 +329,11 @@ describe("a watch cache", () => {
     // b is not in what was restored, and a is another one with the same resourceVersion.
     source.objects = [{ ...configMap("a", 90), data: { was: "restored" } }];
     source.revision = 92;
+    const marks = [];
+    peer.subscribe(() => marks.push(peer.predatesRestore));
     source.send(new UnreachableError("WatchBroken", 0, "connection reset"));
     await clock.advance(200);
+    assert.deepEqual([marks.at(0), marks.at(-1), peer.predatesRestore], [false, true, false]);
     for (const each of [cache, peer])
       assert.deepEqual(
         each.list().map(({ data }) => data?.was),

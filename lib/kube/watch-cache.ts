@@ -105,6 +105,7 @@ export class WatchCache<T extends KubeObject> {
   /** When the server accepted the present watch. */
   #openedMs: number | undefined;
   #isSynced = false;
+  #predatesRestore = false;
 
   constructor(options: WatchCacheOptions<T>) {
     this.name = options.name ?? options.type.plural;
@@ -159,6 +160,11 @@ export class WatchCache<T extends KubeObject> {
 
   get synced(): boolean {
     return this.#isSynced;
+  }
+
+  /** Whether another cache has detected an etcd restore, and this one still has the objects from before it. */
+  get predatesRestore(): boolean {
+    return this.#predatesRestore;
   }
 
   get size(): number {
@@ -279,6 +285,7 @@ export class WatchCache<T extends KubeObject> {
         ? Number.NEGATIVE_INFINITY
         : this.#clock.elapsedMs() + relistMs * (1 - this.#random() / 10);
     this.#isSynced = true;
+    this.#predatesRestore &&= this.#waiting.length > 0;
     this.#synced.resolve();
     for (const waiting of answered) waiting.resolve();
   }
@@ -292,9 +299,12 @@ export class WatchCache<T extends KubeObject> {
   /** After etcd was restored to resourceVersion `place`, relists this client's other caches that saw a later one. */
   #notifyOthers(place: string): void {
     this.#log.warn({ place }, "etcd went back in time, as after a restore: everything is listed again");
-    for (const other of [...running] as unknown as WatchCache<T>[])
-      if (other !== this && other.#options.client === this.#options.client && isEarlierVersion(place, other.#place))
-        void other.relist();
+    for (const other of [...running] as unknown as WatchCache<T>[]) {
+      if (other === this || other.#options.client !== this.#options.client || !isEarlierVersion(place, other.#place))
+        continue;
+      other.#predatesRestore = true;
+      void other.relist();
+    }
   }
 
   async #watch(stop: AbortSignal): Promise<void> {
