@@ -4,3 +4,11 @@ export function isEarlierVersion(resourceVersion: string | undefined, than: stri
   if (resourceVersion === undefined || than === undefined) return false;
   return isNumber.test(resourceVersion) && isNumber.test(than) && BigInt(resourceVersion) < BigInt(than);
 }
+
+/** More than any cluster writes between two lists, and less than etcd's advice for `--bump-revision`. */
+const BUMP = 100_000_000;
+
+/** Whether etcd was restored between these resourceVersions: the later one is lower, or was bumped by the restore. */
+export function isAfterRestore(later: string | undefined, earlier: string | undefined): boolean {
+  return isEarlierVersion(later, earlier) || Number(later) - Number(earlier) >= BUMP;
+}

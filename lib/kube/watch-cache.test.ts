@@ -341,6 +341,11 @@ describe("a watch cache", () => {
       );
     assert.equal(stranger.size, 2);
     assert.equal(source.lists, 5);
+    // A restore with --bump-revision raises the version instead.
+    [source.objects, source.revision] = [[], 1_000_000_092];
+    await cache.relist();
+    await clock.advance(0);
+    assert.equal(peer.size, 0);
     await Promise.all([peer.stop(), stranger.stop()]);
   });
 

@@ -8,7 +8,7 @@ import type { KubeApi } from "./client.ts";
 import { counter, gauge } from "./metrics.ts";
 import { ObjectStore } from "./object-store.ts";
 import { type KubeObject, keyOf, type ResourceType } from "./resource.ts";
-import { isEarlierVersion } from "./resource-version.ts";
+import { isAfterRestore, isEarlierVersion } from "./resource-version.ts";
 import type { WatchEvent } from "./watch-stream.ts";
 
 export interface WatchCacheOptions<T extends KubeObject> {
@@ -268,6 +268,7 @@ export class WatchCache<T extends KubeObject> {
     this.#seen();
     relisted.inc({ cache: this.name });
     const wentBack = isEarlierVersion(resourceVersion, this.#place);
+    const isRestored = isAfterRestore(resourceVersion, this.#place);
     const listed = new Set<string>();
     for (const item of items) {
       listed.add(keyOf(item));
@@ -276,7 +277,7 @@ export class WatchCache<T extends KubeObject> {
     for (const key of this.#objects.keys()) if (!listed.has(key)) this.#remove(key);
     this.#resourceVersion = resourceVersion;
     this.#place = resourceVersion;
-    if (wentBack) this.#notifyOthers(resourceVersion);
+    if (isRestored) this.#notifyOthers(resourceVersion);
     const relistMs = this.#options.relistMs ?? 600_000;
     // Resolve only the `relist()` calls made before this list began. Later ones need a newer list.
     const answered = this.#waiting.splice(0, asked);
@@ -296,11 +297,11 @@ export class WatchCache<T extends KubeObject> {
     return isEarlierVersion(resourceVersion, this.#place);
   }
 
-  /** After etcd was restored to resourceVersion `place`, relists this client's other caches that saw a later one. */
+  /** After etcd was restored to resourceVersion `place`, relists this client's other caches from before it. */
   #notifyOthers(place: string): void {
     this.#log.warn({ place }, "etcd went back in time, as after a restore: everything is listed again");
     for (const other of [...running] as unknown as WatchCache<T>[]) {
-      if (other === this || other.#options.client !== this.#options.client || !isEarlierVersion(place, other.#place))
+      if (other === this || other.#options.client !== this.#options.client || !isAfterRestore(place, other.#place))
         continue;
       other.#predatesRestore = true;
       void other.relist();
