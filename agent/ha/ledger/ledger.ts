@@ -15,6 +15,7 @@ import {
   releaseName,
   releasesOf,
   STORE_WENT_BACK,
+  UNSEEN_RUNS,
   uidsOf,
 } from "../../../crds/index.ts";
 import { classify } from "../../../lib/errors.ts";
@@ -117,8 +118,11 @@ export class Ledger {
     return this.#header.skippedRun ?? 0;
   }
 
-  skipRuns(upTo: number): void {
-    this.#header = { ...this.#header, skippedRun: Math.max(upTo, this.skippedRun) };
+  /** Keeps new runs above those that only an absent host may know, or its abandoned disks could rank as the newest. */
+  skipRuns(guests: readonly Guest[]): void {
+    const runs = [...guests.map(({ status }) => status?.run), ...[...this.#entries.values()].map(({ run }) => run)];
+    const highest = Math.max(0, ...runs.map((run) => run?.number ?? 0));
+    this.#header = { ...this.#header, skippedRun: Math.max(highest + UNSEEN_RUNS, this.skippedRun) };
     this.recordChange();
   }
 

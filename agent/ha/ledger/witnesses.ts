@@ -1,4 +1,4 @@
-import { type ClusterNode, HOST_OFF_ANNOTATION, hasJoinedCluster, UNSEEN_RUNS } from "../../../crds/index.ts";
+import { type ClusterNode, HOST_OFF_ANNOTATION, hasJoinedCluster } from "../../../crds/index.ts";
 import type { NodeCaches } from "../../caches.ts";
 import type { NodeContext } from "../../context.ts";
 import type { Ledger } from "./ledger.ts";
@@ -78,21 +78,14 @@ export class Witnesses {
   /** The nodes whose Lease renewal is still needed to rule out an etcd restore. If none, `isVerified` turns true. */
   verify(testimonies: readonly WitnessReport[]): string[] {
     if (this.isVerified) return [];
+    const { caches, ledger, members } = this.#options;
     const missing = this.#missing(testimonies);
-    const members = this.#options.members();
     const isWaived = (name: string) => testimonies.some((each) => each.node === name && this.#isWaived(each));
-    const awaited = missing.filter((node) => members.includes(node) || !isWaived(node));
+    const awaited = missing.filter((node) => members().includes(node) || !isWaived(node));
     if (awaited.length > 0) return awaited.sort();
-    if (missing.length > 0) this.#skipRuns();
+    if (missing.length > 0) ledger.skipRuns(caches.guests());
     this.#record();
     return [];
-  }
-
-  /** Keeps new runs above those that only a waived host may know, or its abandoned disks could rank as the newest. */
-  #skipRuns(): void {
-    const { caches, ledger } = this.#options;
-    const highest = Math.max(0, ...caches.guests().map(({ status }) => status?.run?.number ?? 0));
-    ledger.skipRuns(highest + UNSEEN_RUNS);
   }
 
   /** The nodes that object, or that have not renewed their Lease and may know more than those that have. */
