@@ -151,29 +151,7 @@ function dataOn(node: string, guest: Guest, sources: DataSources, facts: GuestFa
     older.push(disk);
   }
   if (older[0] === undefined || (unknownRun === undefined && areInSync(older, guest))) return NEWEST;
-  const [first] = older;
-  const { final: _, ...begun } = first;
-  const disk = isErasedRun(first, guest, sources) ? begun : first;
-  return { ...usable(disk, unknownRun ?? currentRun(guest), sources.wallMs), ...(isOutdated && { isOutdated }) };
-}
-
-/**
- * Whether the guest has run both on this disk and on its last node's, under one number. An etcd restore has then erased
- * the run on this disk, which has none of the other's writes.
- */
-function isErasedRun(disk: DiskReport, guest: Guest, { inventories }: DataSources): boolean {
-  // The disk of a guest that was moved while it was stopped has a sequence until the guest starts.
-  const hasRun = ({ role, sequence }: DiskReport) => role === "Own" && sequence === undefined;
-  if (!hasRun(disk)) return false;
-  const { disks = [] } = inventories.find(({ metadata }) => metadata.name === guest.status?.lastNodeName)?.status ?? {};
-  return disksOf(guest, disks).some(
-    (other) =>
-      other !== disk &&
-      other.volume === disk.volume &&
-      other.storageName === disk.storageName &&
-      hasRun(other) &&
-      other.run === disk.run,
-  );
+  return { ...usable(older[0], unknownRun ?? currentRun(guest), sources.wallMs), ...(isOutdated && { isOutdated }) };
 }
 
 /** Whether another node has newer writes than this disk, from a guest run that the Guest's status does not show. */

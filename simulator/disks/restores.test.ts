@@ -146,6 +146,27 @@ describe("a guest that has moved since the backup of etcd", () => {
       assert.equal(world.api.all(HA_RESOURCES)[0].status.state, "Recovery");
     });
 
+  if (LONG)
+    it("stays on its last disks, if it is stopped when a host returns that has started it twice in erased runs", async () => {
+      const want = (state) => ({ op: "service.want", service, state });
+      const steps = {
+        ...ERASED_RUNS["a confirmation"],
+        12: { op: "store.backup" },
+        70: want("stopped"),
+        80: want("started"),
+        90: power(false, "node2"),
+        92: [restore, power(true, "node1")],
+        150: want("stopped"),
+        160: power(true, "node2"),
+        200: want("started"),
+      };
+      const world = await worldOf({ hosts: PAIR, guest: { writes_every: 1, ...DAILY }, steps, until: 230 });
+      const events = await world.run();
+      assert.equal(world.recorder.violation, undefined);
+      const starts = events.flatMap(({ kind, node }) => (kind === "data.start" ? node : []));
+      assert.deepEqual(starts, ["node1", "node2", "node2", "node1", "node1"]);
+    });
+
   it("gets no empty disks if the backup predates its first start", async () => {
     const want = (state) => ({ op: "service.want", service, state });
     const move = { ...MOVED[22], mode: "restart" };
