@@ -49,7 +49,7 @@ test("a guest is not at rest if an operation on it ends during the query of its 
   assert.equal(await made.stopped.isAtRest(guest), true);
 });
 
-test("disks that become a copy after a reboot are dated by their last idle run", async () => {
+test("disks that become a copy after a reboot are dated one second after their last idle run", async () => {
   using host = new FakeHost();
   const at = (sequence) => ({ run: 3, sequence, dataTime: `2026-01-01T00:00:0${sequence}Z` });
   await rememberIdleStamp(host, 100, at(7), assert.fail);
@@ -59,5 +59,5 @@ test("disks that become a copy after a reboot are dated by their last idle run",
   const replication = { snapshot: async (_volumes, _name, _job, stamp) => times.push(stamp.dataTime) };
   const storages = { of: () => ({ replication, inspect: async () => [] }) };
   await turnIntoCopy([[state.id, state]], { host, clock: systemClock, storages }, {});
-  assert.deepEqual(times, [at(7).dataTime]);
+  assert.deepEqual(times, [at(8).dataTime]);
 });
