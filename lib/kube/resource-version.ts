@@ -5,7 +5,7 @@ export function isEarlierVersion(resourceVersion: string | undefined, than: stri
   return isNumber.test(resourceVersion) && isNumber.test(than) && BigInt(resourceVersion) < BigInt(than);
 }
 
-/** More than any cluster writes between two lists, and less than etcd's advice for `--bump-revision`. */
+/** The smallest increase that counts as a restore with `--bump-revision`. No cluster writes as much between two lists. */
 const BUMP = 100_000_000;
 
 /** Whether etcd was restored between these resourceVersions: the later one is lower, or was bumped by the restore. */

@@ -346,6 +346,13 @@ describe("a watch cache", () => {
     await cache.relist();
     await clock.advance(0);
     assert.equal(peer.size, 0);
+    // The restored version has passed that of the idle peer.
+    source.revision += 100;
+    await cache.relist();
+    [source.objects, source.revision] = [[configMap("c", 80)], source.revision - 50];
+    await cache.relist();
+    await clock.advance(0);
+    assert.equal(peer.size, 1);
     await Promise.all([peer.stop(), stranger.stop()]);
   });
 

@@ -73,8 +73,8 @@ const SHORTEST_WATCH_SECONDS = 5;
 /**
  * A local copy of all objects of a kind, kept current by list and watch. Objects are frozen and lack managedFields. A
  * broken watch resumes at its last resourceVersion. The cache relists if that has expired, and every few minutes
- * anyway. If resourceVersions decrease, as after a restore of etcd, all caches of the client relist, because a watch
- * from a future resourceVersion misses changes.
+ * anyway. If resourceVersions decrease or jump, as after a restore of etcd, all caches of the client relist, because
+ * their watches miss what the restore has changed.
  */
 export class WatchCache<T extends KubeObject> {
   readonly name: string;
@@ -209,6 +209,7 @@ export class WatchCache<T extends KubeObject> {
         relist ||= failures > 0 && (await this.#isAtEarlierPlace(stop));
         if (relist) await this.#relist(stop);
         this.#endedWithoutEvent = false;
+        if (this.#waiting.length > 0) continue;
         const seenMs = this.#lastSeenMs;
         await this.#watch(stop);
         this.#endedWithoutEvent = this.#worked() && this.#lastSeenMs === seenMs;
@@ -301,8 +302,9 @@ export class WatchCache<T extends KubeObject> {
   #notifyOthers(place: string): void {
     this.#log.warn({ place }, "etcd went back in time, as after a restore: everything is listed again");
     for (const other of [...running] as unknown as WatchCache<T>[]) {
-      if (other === this || other.#options.client !== this.#options.client || !isAfterRestore(place, other.#place))
-        continue;
+      if (other === this || other.#options.client !== this.#options.client) continue;
+      // An idle cache's version may not show the restore, so the first cache to detect it notifies all others.
+      if (this.#predatesRestore && !isAfterRestore(place, other.#place)) continue;
       other.#predatesRestore = true;
       void other.relist();
     }
@@ -310,7 +312,6 @@ export class WatchCache<T extends KubeObject> {
 
   async #watch(stop: AbortSignal): Promise<void> {
     const { client, type, namespace, labelSelector, fieldSelector } = this.#options;
-    if (this.#waiting.length > 0) return;
     const { watchSeconds = 30 } = this.#options;
     // Limit how stale the cache can get if the watch silently stalls. The watch times out `watchSeconds` after the
     // cache was last known to be current; if it delivered no event, all objects are listed again.
