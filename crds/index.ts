@@ -231,8 +231,8 @@ export {
   rankAmong,
   rankOf,
   UNKNOWN_TIME,
-  UNSEEN_RUNS,
   type UsableData,
+  unseenRuns,
 } from "./rules/newest-data.ts";
 export {
   BEAT_ANNOTATION,

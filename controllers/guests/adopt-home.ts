@@ -5,7 +5,7 @@ import {
   type Guest,
   rankAmong,
   rankOf,
-  UNSEEN_RUNS,
+  unseenRuns,
   volumesOf,
 } from "../../crds/index.ts";
 
@@ -52,11 +52,11 @@ export function homeOf(
   }
   const lastRun = Math.max(0, ...disks.map(({ what }) => what.run ?? 0));
   const best = newestOf(holdings, lastRun, guest.status?.nodeName);
-  if (best?.isOwn && best.node === chosen && lastRun > 0) return { node: chosen, run: lastRun + UNSEEN_RUNS };
+  if (best?.isOwn && best.node === chosen && lastRun > 0) return { node: chosen, run: lastRun + unseenRuns() };
   // Always record the run: agents give none to a stopped guest, as an etcd restore may hide a later one.
   if (best !== undefined) return { node: best.node, ...(lastRun > 0 && { run: lastRun }) };
   if (holdings.some(({ node, isComplete }) => node === chosen && isComplete))
-    return { node: chosen ?? "", run: lastRun + UNSEEN_RUNS };
+    return { node: chosen ?? "", run: lastRun + unseenRuns() };
   const remedy = holdings.some(({ isComplete, isUneven }) => isComplete || isUneven)
     ? `choose the data to continue with: kubectl quorate adopt ${name} -n ${namespace} --node NODE`
     : "restore it from a backup";

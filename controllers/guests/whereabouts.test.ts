@@ -188,7 +188,7 @@ describe("a stopped guest with disks on several nodes", () => {
     for (const [held, cause] of cases) {
       assert.match(says(told(held)), cause);
       assert.match(says(told(held, "n9")), /^PlaceUnclear: .* kubectl quorate adopt web -n lab --node NODE$/);
-      assert.deepEqual(given(told(held, "n1")), on("n1", 1002, held.n1));
+      assert.deepEqual(given(told(held, "n1")), on("n1", 26922, held.n1));
     }
   });
   test("is not bound to older data, or to copies of different moments, even by choice", () => {
@@ -201,14 +201,14 @@ describe("a stopped guest with disks on several nodes", () => {
     const without = (storage, n1 = { disks: [own(1)] }) => ({ hosts: { n1, n2: { missingStorages: [storage] } } });
     const cause = /^PlaceUnclear: .* storage "tank" is missing on n2, .* --node n1$/;
     assert.match(says(told({}, undefined, without("tank"))), cause);
-    assert.deepEqual(given(told({}, "n1", without("tank"))), on("n1", 1001));
+    assert.deepEqual(given(told({}, "n1", without("tank"))), on("n1", 26921));
     assert.equal(given(told({}, undefined, without("other"))).nodeName, "n1");
     const running = { disks: [own(1)], guests: [{ name: "web", running: true, vmid: 100 }] };
     assert.equal(given(told({}, undefined, without("tank", running))).nodeName, "n1");
   });
   test("continues without a silent host by choice", () => {
     assert.match(says(told({ n1: own(1) }, undefined, { silent: ["n3"] })), /continue without it: .* --node n1$/);
-    assert.deepEqual(given(told({ n1: own(1) }, "n1", { silent: ["n3"] })), on("n1", 1001));
+    assert.deepEqual(given(told({ n1: own(1) }, "n1", { silent: ["n3"] })), on("n1", 26921));
   });
   test("keeps the chosen data when the lost host returns with runs that no copy had", () => {
     for (const chosen of [copy(2, 7), own(2)]) {
@@ -227,7 +227,7 @@ describe("a stopped guest with disks on several nodes", () => {
   test("is found by the uid of its export where no host remembers it", () => {
     const annotations = { "quorate.dev/exported-uid": "old", "quorate.dev/adopt": "u@n2" };
     const found = given(told({ n2: { ...copy(2, 7), uid: "old" } }, undefined, { annotations }));
-    assert.deepEqual(found, { ...on("n2", 1002, copy(2, 7)), adoptedFrom: ["old"] });
+    assert.deepEqual(found, { ...on("n2", 26922, copy(2, 7)), adoptedFrom: ["old"] });
   });
 });
 

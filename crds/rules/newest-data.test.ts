@@ -51,6 +51,14 @@ describe("the data with which a guest would start on a node", () => {
     assert.equal(find({ n2: [copy(3, 1, 0, { dataTime: "2026-11-22T00:00:00Z" })] })[1].time, UNKNOWN_TIME);
   });
 
+  it("rank below the copies if the guest ran on them in an erased run with the last run's number", () => {
+    const ran = () => [copy(3, undefined, 1, { role: "Own", final: true })];
+    const [, erased, current] = find({ n1: ran(), n2: ran(), n3: [copy(3, 1, 2)] });
+    assert.ok(erased.rank < current.rank);
+    const movedStopped = [copy(3, 9, 1, { role: "Own", final: true })];
+    assert.deepEqual(kinds({ n1: movedStopped, n2: ran() }), ["Newest", "Newest", "NoCopy"]);
+  });
+
   it("are the newest where the highest run is, when the status is from a backup", () => {
     const own = (run) => [copy(run, 0, 1, { role: "Own", final: true })];
     const [n1, n2] = find({ n1: own(3), n2: own(5) });

@@ -151,7 +151,29 @@ function dataOn(node: string, guest: Guest, sources: DataSources, facts: GuestFa
     older.push(disk);
   }
   if (older[0] === undefined || (unknownRun === undefined && areInSync(older, guest))) return NEWEST;
-  return { ...usable(older[0], unknownRun ?? currentRun(guest), sources.wallMs), ...(isOutdated && { isOutdated }) };
+  const [first] = older;
+  const { final: _, ...begun } = first;
+  const disk = isErasedRun(first, guest, sources) ? begun : first;
+  return { ...usable(disk, unknownRun ?? currentRun(guest), sources.wallMs), ...(isOutdated && { isOutdated }) };
+}
+
+/**
+ * Whether the guest has run both on this disk and on its last node's, under one number. An etcd restore has then erased
+ * the run on this disk, which has none of the other's writes.
+ */
+function isErasedRun(disk: DiskReport, guest: Guest, { inventories }: DataSources): boolean {
+  // The disk of a guest that was moved while it was stopped has a sequence until the guest starts.
+  const hasRun = ({ role, sequence }: DiskReport) => role === "Own" && sequence === undefined;
+  if (!hasRun(disk)) return false;
+  const { disks = [] } = inventories.find(({ metadata }) => metadata.name === guest.status?.lastNodeName)?.status ?? {};
+  return disksOf(guest, disks).some(
+    (other) =>
+      other !== disk &&
+      other.volume === disk.volume &&
+      other.storageName === disk.storageName &&
+      hasRun(other) &&
+      other.run === disk.run,
+  );
 }
 
 /** Whether another node has newer writes than this disk, from a guest run that the Guest's status does not show. */
@@ -227,5 +249,13 @@ function copiesOfJobs(node: string, guest: Guest, jobs: readonly ReplicationJob[
     .map(({ name: volume, storageName }) => ({ vmid: 0, volume, storageName, role: "Copy", snapshotName, dataTime }));
 }
 
-/** Added to a run number if a user continues without a host, so that the chosen disks outrank any that it may have. */
-export const UNSEEN_RUNS = 1000;
+/**
+ * How many run numbers to skip if a user continues without a host, so that the chosen disks outrank any that it has.
+ * That host may have skipped too, so the step grows faster than a guest starts, and whoever skips later gets higher
+ * numbers. The limit of three days keeps a long outage or a wrong clock from exhausting them.
+ * @param absentMs the time since that host was last a member; negative if unknown
+ */
+export function unseenRuns(absentMs = -1): number {
+  const longestMs = 3 * 86_400_000;
+  return 1000 + Math.ceil((absentMs < 0 ? longestMs : Math.min(absentMs, longestMs)) / 10_000);
+}

@@ -13,7 +13,7 @@ export interface StoredLedger {
   /** The nodes missing from corosync when this host last had quorum. Unset until the first etcd restore check. */
   readonly absent?: readonly string[] | undefined;
   /** When this host last had quorum with no node absent, in ms by its own wall clock. */
-  readonly completeTime?: number | undefined;
+  readonly allPresentTime?: number | undefined;
   /** New runs on this host get a higher number, because a host that it has continued without may know those up to it. */
   readonly skippedRun?: number | undefined;
   /** One entry per Guest, least recently changed first. */
@@ -46,7 +46,7 @@ const LEDGER = new StateFile<StoredLedger>(
     verifiedBootId: optional(text),
     activeBootId: optional(text),
     absent: optional(list(text)),
-    completeTime: optional(count),
+    allPresentTime: optional(count),
     skippedRun: optional(count),
     guests: list(ENTRY),
   }),

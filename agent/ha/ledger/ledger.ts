@@ -15,8 +15,8 @@ import {
   releaseName,
   releasesOf,
   STORE_WENT_BACK,
-  UNSEEN_RUNS,
   uidsOf,
+  unseenRuns,
 } from "../../../crds/index.ts";
 import { classify } from "../../../lib/errors.ts";
 import type { Lease } from "../../../lib/kube/index.ts";
@@ -41,10 +41,6 @@ const MOST_DELETED = 1_000;
  * that do not fit are published once the controllers have corrected the first ones.
  */
 const LONGEST_ANNOTATION = 100_000;
-/** A guest is assumed to start no more often than this, on average. */
-const MS_PER_RUN = 10_000;
-/** Limits how many run numbers a long outage or a wrong clock uses up. */
-const LONGEST_APART_MS = 3 * 86_400_000;
 
 /**
  * Detects etcd restores, by comparing the Guests and this node's Lease with their last known state in a host file. The
@@ -113,7 +109,7 @@ export class Ledger {
 
   setVerification(verifiedBootId: string | undefined, absent: readonly string[]): void {
     if (verifiedBootId !== undefined && absent.length === 0)
-      this.#header = { ...this.#header, completeTime: Math.floor(this.#options.clock.wallMs()) };
+      this.#header = { ...this.#header, allPresentTime: Math.floor(this.#options.clock.wallMs()) };
     if (isDeepStrictEqual(this.verification, { verifiedBootId, absent })) return;
     const activeBootId = verifiedBootId ?? this.#header.verifiedBootId ?? this.#header.activeBootId;
     this.#header = { ...this.#header, verifiedBootId, activeBootId, absent };
@@ -124,15 +120,11 @@ export class Ledger {
     return this.#header.skippedRun ?? 0;
   }
 
-  /**
-   * Keeps new runs above those that only an absent host may know, or its abandoned disks could rank as the newest.
-   * That host may have skipped too. The step therefore grows with the time since they parted, and the later one wins.
-   */
+  /** Keeps new runs above those that only an absent host may know, or its abandoned disks could rank as the newest. */
   skipRuns(guests: readonly Guest[]): void {
     const runs = [...guests.map(({ status }) => status?.run), ...[...this.#entries.values()].map(({ run }) => run)];
     const highest = Math.max(0, ...runs.map((run) => run?.number ?? 0));
-    const apartMs = Math.max(0, this.#options.clock.wallMs() - (this.#header.completeTime ?? Infinity));
-    const step = UNSEEN_RUNS + Math.ceil(Math.min(apartMs, LONGEST_APART_MS) / MS_PER_RUN);
+    const step = unseenRuns(this.#options.clock.wallMs() - (this.#header.allPresentTime ?? Infinity));
     this.#header = { ...this.#header, skippedRun: Math.max(highest + step, this.skippedRun) };
     this.recordChange();
   }
