@@ -51,6 +51,6 @@ export async function ensureGoProgram(
 function goToolchain(): string {
   const folders = [...(process.env.PATH ?? "").split(delimiter).filter(Boolean), "/usr/local/go/bin"];
   const go = folders.map((folder) => join(folder, "go")).find((path) => existsSync(path));
-  if (go === undefined) throw new QuorateError("ToolMissing", "no Go toolchain in PATH; install Go 1.26");
+  if (go === undefined) throw new QuorateError("ToolMissing", "no Go toolchain in PATH; install Go 1.27");
   return go;
 }

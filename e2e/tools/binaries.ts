@@ -127,7 +127,7 @@ async function build(name: ToolName, target: string): Promise<void> {
   if (go === undefined)
     throw new QuorateError(
       "ToolMissing",
-      `${name} must be built, and there is no Go toolchain in PATH; install Go 1.26 or set KUBEBUILDER_ASSETS`,
+      `${name} must be built, and there is no Go toolchain in PATH; install Go 1.27 or set KUBEBUILDER_ASSETS`,
     );
   const settings = Object.entries(tool.linkerSettings ?? {}).flatMap(([variable, value]) => [
     "-X",

@@ -3,6 +3,7 @@ package main
 import (
 	"encoding/json"
 	"io"
+	"maps"
 	"sync"
 	"time"
 )
@@ -15,9 +16,7 @@ type EventLog struct {
 
 func (l *EventLog) Write(event string, fields map[string]any) {
 	line := map[string]any{"time": time.Now().UTC().Format("2006-01-02T15:04:05.000000Z"), "event": event}
-	for name, value := range fields {
-		line[name] = value
-	}
+	maps.Copy(line, fields)
 	text, err := json.Marshal(line)
 	if err != nil {
 		panic(err) // only plain values are ever passed

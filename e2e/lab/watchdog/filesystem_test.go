@@ -11,7 +11,7 @@ import (
 
 func openDevice(f *fileSystem) (uint64, fuse.Status) {
 	out := &fuse.OpenOut{}
-	status := f.Open(nil, &fuse.OpenIn{InHeader: fuse.InHeader{NodeId: deviceNode}}, out)
+	status := f.Open(nil, &fuse.OpenIn{NodeId: deviceNode}, out)
 	return out.Fh, status
 }
 
@@ -23,9 +23,9 @@ func newTestFileSystem() *fileSystem {
 func TestOpenRightAfterACloseWaitsForItsRelease(t *testing.T) {
 	f := newTestFileSystem()
 	first, _ := openDevice(f)
-	f.Flush(nil, &fuse.FlushIn{InHeader: fuse.InHeader{NodeId: deviceNode}, Fh: first})
+	f.Flush(nil, &fuse.FlushIn{NodeId: deviceNode, Fh: first})
 	time.AfterFunc(100*time.Millisecond, func() {
-		f.Release(nil, &fuse.ReleaseIn{InHeader: fuse.InHeader{NodeId: deviceNode}, Fh: first})
+		f.Release(nil, &fuse.ReleaseIn{NodeId: deviceNode, Fh: first})
 	})
 	if _, status := openDevice(f); status != fuse.OK {
 		t.Fatalf("open after close: %v", status)

@@ -1,8 +1,8 @@
 module quorate.dev/e2e/lab/watchdog
 
-go 1.24
+go 1.27
 
 require (
 	github.com/hanwen/go-fuse/v2 v2.12.1
-	golang.org/x/sys v0.28.0
+	golang.org/x/sys v0.51.0
 )

@@ -1,3 +1,3 @@
 module quorate.dev/e2e/lab/witness
 
-go 1.24
+go 1.27

@@ -1,6 +1,6 @@
 module quorate.dev/e2e/tools/cni
 
-go 1.26
+go 1.27.0
 
 tool (
 	github.com/containernetworking/plugins/plugins/ipam/host-local

@@ -1,6 +1,6 @@
 module quorate.dev/e2e/tools/etcd
 
-go 1.26
+go 1.27.0
 
 tool (
 	go.etcd.io/etcd/etcdctl/v3
