@@ -2,8 +2,8 @@
 #   podman build --platform linux/arm64 -t quorate/quorate:0.3.0 .
 #   docker build --platform linux/arm64 -t quorate/quorate:0.3.0 -f Containerfile .
 # The first stage runs on the target platform, because it takes Node, koffi and the Debian packages of that architecture.
-ARG BUILDER=node:24-bookworm-slim
-ARG GO=golang:1.26-bookworm
+ARG BUILDER=node:26-bookworm-slim
+ARG GO=golang:1.27-bookworm
 FROM ${GO} AS go
 FROM ${BUILDER} AS build
 # Builds restic. The certificates are for the module proxy.

@@ -277,7 +277,7 @@ function giveBack(log: Logger): void {
  */
 async function theOnlyAgent(host: Host, mode: string, log: Logger, signal: AbortSignal): Promise<HostLock | undefined> {
   const me = `process ${process.pid}, ${mode}, since ${new Date(clusterClock.wallMs()).toISOString()}`;
-  for (let lastLogged = ""; !signal.aborted; ) {
+  for (let lastLogged = ""; !signal.aborted;) {
     const lock = await takeHostLock(host, LOCK_PATH, me);
     if (typeof lock !== "string") return lock;
     if (lock !== lastLogged)

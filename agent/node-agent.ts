@@ -226,7 +226,7 @@ export class NodeAgent {
     const { caches, clock, events, log } = this.#context;
     const { corosync, keeper, shutdown, startup } = this.#parts.host;
     // An armed watchdog shows that an earlier agent of this boot has finished waiting.
-    for (let logged = ""; !signal.aborted && !shutdown.requested && !keeper.isGuarding; ) {
+    for (let logged = ""; !signal.aborted && !shutdown.requested && !keeper.isGuarding;) {
       const awaited = startup.awaited(otherMembers(corosync.quorum, caches.nodes())).join(", ");
       if (awaited === "") return;
       const note = `the cluster was shut down; guests wait up to five minutes for ${awaited} to return`;

@@ -26,7 +26,7 @@ export async function bundlePlugin({ folder, store, stampOf }: Cache): Promise<v
     bundle: true,
     format: "cjs",
     platform: "node",
-    target: "node24",
+    target: "node26",
     supported: { "dynamic-import": false },
     minifyWhitespace: true,
     lineLimit: 200,

@@ -2466,7 +2466,9 @@ export interface GuestTemplateUse {
   /**
    * The template's spec when the guest was created. Written by the controllers.
    */
-  takenSpec?: {};
+  takenSpec?: {
+    [k: string]: unknown;
+  };
   /**
    * What differs from the template. Volumes, networks and CD drives are matched by name, and those of other names are
    * added. A later change is written into the spec too. Default: nothing.
@@ -6539,7 +6541,9 @@ export interface GuestSnapshotStatus {
   /**
    * The Guest's spec when it was taken.
    */
-  definition?: {};
+  definition?: {
+    [k: string]: unknown;
+  };
   /**
    * The nodes that have it: the guest's node, and the targets of its ReplicationJobs that it has reached.
    */

@@ -317,7 +317,7 @@ function readSource(file: string): Source {
   const lineStarts = [0, ...[...text.matchAll(/\n/g)].map(({ index }) => index + 1)];
   const lineAt = (offset: number) => {
     let low = 0;
-    for (let high = lineStarts.length; low + 1 < high; ) {
+    for (let high = lineStarts.length; low + 1 < high;) {
       const middle = (low + high) >> 1;
       if ((lineStarts[middle] ?? 0) <= offset) low = middle;
       else high = middle;

@@ -9,8 +9,8 @@ describe("backoff", () => {
     assert.deepEqual(waits, [5, 10, 20, 40, 80, 100]);
   });
 
-  it("stays finite and within its limits for any number of failures", () => {
-    fc.assert(
+  it("stays finite and within its limits for any number of failures", async () => {
+    await fc.assert(
       fc.property(fc.nat(), fc.integer({ min: 1, max: 1000 }), fc.nat(1_000_000), (failures, baseMs, more) => {
         const ms = backoffMs(failures, { baseMs, maxMs: baseMs + more });
         assert.ok(ms >= baseMs && ms <= baseMs + more, `${ms}`);

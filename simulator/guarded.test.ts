@@ -242,8 +242,8 @@ const act = fc.record({
 });
 type Act = typeof act extends fc.Arbitrary<infer T> ? T : never;
 
-test("a guest that the CRM counts as guarded does not run where no watchdog is armed, whatever failed before", () => {
-  fc.assert(
+test("a guest that the CRM counts as guarded does not run where no watchdog is armed, whatever failed before", async () => {
+  await fc.assert(
     fc.property(fc.array(act, { minLength: 20, maxLength: 120, size: "max" }), (acts) => {
       const world = new World();
       for (const each of acts) {

@@ -20,7 +20,7 @@ jobs:
   make:
     runs-on: ubuntu-24.04
     container:
-      image: golang:1.26-bookworm
+      image: golang:1.27-bookworm
       options: --privileged --init --cgroupns=host --tmpfs /dev/shm:exec
       volumes:
         - /dev:/dev
@@ -36,7 +36,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@6044e13b5dc448c55e2357c09f80417699197238 # v6.2.0
         with:
-          node-version: 24
+          node-version: 26
           package-manager-cache: false
       - uses: mamba-org/setup-micromamba@d7c9bd84e824b79d2af72a2d4196c7f4300d3476
         with:

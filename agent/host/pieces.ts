@@ -51,7 +51,7 @@ export class PieceReader implements DiskReader {
 
   /** Copies a disk range to a file for a backup. Skips an all-zero range and returns false, unless `evenZeros`. */
   async copy({ name, offset, bytes }: Piece, mtimeSeconds: number, evenZeros: boolean): Promise<boolean> {
-    for (let at = 0; at < bytes; ) {
+    for (let at = 0; at < bytes;) {
       const { bytesRead } = await this.#disk.read(this.#buffer, at, bytes - at, offset + at).catch(failed(name));
       if (bytesRead === 0) throw new QuorateError("FileNotReadable", `the disk ends within ${name}`);
       at += bytesRead;
@@ -98,7 +98,7 @@ export async function pourPieces(
     const stats = await lstat(path).catch(() => undefined);
     if (!stats?.isFile() || stats.size !== bytes) throw lacks(name);
     const data = await readFile(path).catch(failed(path));
-    for (let at = 0; at < bytes; )
+    for (let at = 0; at < bytes;)
       at += (await target.write(data, at, bytes - at, offset + at).catch(failed(disk))).bytesWritten;
     await rm(path);
   }

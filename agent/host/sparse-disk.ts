@@ -23,7 +23,7 @@ export async function openSparseDisk(host: Host, path: string): Promise<SparseDi
     },
     async read(offset, length) {
       const data = Buffer.allocUnsafe(length);
-      for (let at = 0; at < length; ) {
+      for (let at = 0; at < length;) {
         const { bytesRead } = await file.read(data, at, length - at, offset + at).catch(fail);
         at += bytesRead || fail(new Error(`it ends at byte ${offset + at}`));
       }

@@ -172,7 +172,7 @@ class Connection {
     const user = Buffer.from(String(process.getuid?.() ?? 0)).toString("hex");
     // Send D-Bus's BEGIN at once: if systemd reads it together with the first method call, it never answers that call.
     this.#socket.write(`\0AUTH EXTERNAL ${user}\r\nBEGIN\r\n`);
-    this.#socket.on("data", (chunk) => this.#receive(chunk));
+    this.#socket.on("data", (chunk: Buffer) => this.#receive(chunk));
     this.#socket.on("error", (error) => this.close(error));
     this.#socket.on("close", () => this.close(new Error("systemd closed the connection")));
     this.#greeted.promise.catch(() => {});

@@ -6,14 +6,7 @@ const JOB_TIMEOUT_MS = 60_000;
 
 /** A unit's ActiveState in systemd, or `unknown`. */
 export type UnitState =
-  | "active"
-  | "reloading"
-  | "inactive"
-  | "failed"
-  | "activating"
-  | "deactivating"
-  | "maintenance"
-  | "unknown";
+  "active" | "reloading" | "inactive" | "failed" | "activating" | "deactivating" | "maintenance" | "unknown";
 
 /** Writes a unit file and reloads systemd. Returns false when the file already had this content. */
 export async function installUnit(host: Host, name: string, content: string): Promise<boolean> {

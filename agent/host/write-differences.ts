@@ -35,7 +35,7 @@ export async function writeDifferences(
       for (let at = 0; at < length; at += BLOCK_BYTES) {
         const end = Math.min(at + BLOCK_BYTES, length);
         if (end <= b.bytesRead && wanted.compare(present, at, end, at, end) === 0) continue;
-        for (let done = at; done < end; )
+        for (let done = at; done < end;)
           done += (await target.write(wanted, done, end - done, position + done)).bytesWritten;
       }
       onProgress?.(position + length);
@@ -53,7 +53,7 @@ export async function writeDifferences(
 function* piecesOf(ranges: readonly Range[]): Generator<{ position: number; length: number }> {
   let position = 0;
   for (const [offset, bytes] of ranges.toSorted(([a], [b]) => a - b))
-    for (position = Math.max(position, offset); position < offset + bytes; ) {
+    for (position = Math.max(position, offset); position < offset + bytes;) {
       const length = Math.min(READ_BYTES, offset + bytes - position);
       yield { position, length };
       position += length;

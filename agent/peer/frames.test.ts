@@ -20,7 +20,7 @@ test("frames round-trip, however the bytes are split", async () => {
     { maxLength: 12 },
   );
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       frames,
       fc.array(fc.integer({ min: 1, max: 30 }), { minLength: 1, maxLength: 20 }),
       async (sent, cuts) => {

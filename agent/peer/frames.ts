@@ -97,7 +97,7 @@ export class FrameReader {
 
   async #whole(length: number, silenceMs: number): Promise<Buffer> {
     const bytes = Buffer.allocUnsafe(length);
-    for (let at = 0; at < length; ) {
+    for (let at = 0; at < length;) {
       if (this.#pending.length === 0) await this.#more(silenceMs);
       at += this.#take(length - at).copy(bytes, at);
     }

@@ -20,7 +20,7 @@ class SleepyClock implements Clock {
 
 test("over ten seconds the rate is held within 5 %, at any rate, with pieces of any size and late timers", async () => {
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.integer({ min: 500_000, max: 1_000_000_000 }),
       fc.array(fc.integer({ min: 1, max: 65_536 }), { minLength: 1, maxLength: 50 }),
       fc.integer({ min: 0, max: 20 }),

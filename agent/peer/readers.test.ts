@@ -13,7 +13,7 @@ const PATIENCE_MS = 600_000;
 /** Reads `length` bytes. Each piece is copied late, so that one which is overwritten too early shows. */
 async function read(length: number, next: () => Promise<Buffer | undefined>): Promise<Buffer> {
   const all = Buffer.alloc(length);
-  for (let at = 0; at < length; ) {
+  for (let at = 0; at < length;) {
     const piece = await next();
     assert.ok(piece);
     await setImmediate();

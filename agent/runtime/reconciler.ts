@@ -32,7 +32,7 @@ export async function runReconciler(
   signal: AbortSignal,
 ): Promise<void> {
   const stopped = new Promise((resolve) => signal.addEventListener("abort", resolve, { once: true }));
-  for (let isPrepared = false; !isPrepared && !signal.aborted; )
+  for (let isPrepared = false; !isPrepared && !signal.aborted;)
     try {
       await Promise.race([prepare?.(), stopped]);
       isPrepared = true;

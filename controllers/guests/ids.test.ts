@@ -39,9 +39,9 @@ describe("a vmid", () => {
     const five = ["a", "b", "c", "d", "e", "f"].map((name) => guest(name));
     assert.deepEqual(vmids(...five), { a: 100, b: 101, c: 102, d: 103, e: 104 });
   });
-  test("is never given twice", () => {
+  test("is never given twice", async () => {
     const some = fc.array(fc.option(fc.integer({ min: 98, max: 110 }), { nil: undefined }), { maxLength: 12 });
-    fc.assert(
+    await fc.assert(
       fc.property(some, (chosen) => {
         const guests = chosen.map((vmid, n) => guest(`g${n}`, vmid));
         const given = [...allocateVmids(guests, range).vmids.values()];
@@ -63,9 +63,9 @@ describe("a vmid", () => {
     for (const used of ["100-", "a", "104-100", "100,,101", " "])
       assert.throws(() => allocateVmids([guest("a")], range, used), { reason: "UsedVmidsUnreadable" }, used);
   });
-  test("is never reused in any history of created and deleted guests", () => {
+  test("is never reused in any history of created and deleted guests", async () => {
     const some = fc.array(fc.tuple(fc.integer({ min: 98, max: 110 }), fc.boolean()), { maxLength: 10 });
-    fc.assert(
+    await fc.assert(
       fc.property(some, (steps) => {
         const ever = new Set<number>();
         let used = "";

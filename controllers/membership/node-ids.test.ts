@@ -50,9 +50,9 @@ describe("the id of a node", () => {
     });
   });
 
-  it("is never that of another node, in any state of the objects", () => {
+  it("is never that of another node, in any state of the objects", async () => {
     const id = fc.option(fc.integer({ min: 1, max: 5 }), { nil: undefined });
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.array(fc.tuple(id, id), { maxLength: 6 }),
         fc.uniqueArray(fc.integer({ min: 1, max: 5 })),

@@ -139,11 +139,11 @@ test("nodes that left are remembered on the hosts, so that their ids outlive all
   assert.deepEqual(parseCorosync(text)?.config.formerNodes, formerNodes);
 });
 
-test("no name can inject a line into the configuration", () => {
+test("no name can inject a line into the configuration", async () => {
   const [first, ...others] = config.nodes;
   assert.ok(first);
   const lines = renderCorosync(config, 1).split("\n").length;
-  fc.assert(
+  await fc.assert(
     fc.property(fc.oneof(fc.string(), fc.constantFrom("a\nb", "a }", "a{", "", " ", "-a", "a:b")), (name) => {
       try {
         const text = renderCorosync({ ...config, nodes: [{ ...first, name }, ...others] }, 1);

@@ -57,12 +57,12 @@ describe("the membership that is agreed on", () => {
     ));
 });
 
-test("two memberships are never both by majority, whatever is reported", () => {
+test("two memberships are never both by majority, whatever is reported", async () => {
   const reports = fc.array(
     fc.tuple(fc.integer({ min: 1, max: 5 }), fc.constantFrom<number[]>([1, 2], [3, 4, 5], [1, 2, 3, 4, 5])),
     { maxLength: 5 },
   );
-  fc.assert(
+  await fc.assert(
     fc.property(reports, fc.array(fc.integer({ min: 0, max: 3 }), { minLength: 5, maxLength: 5 }), (given, votes) => {
       const all = new Map(given.map(([id, members]) => report(id, members, true, members.join("."))));
       const found = agree(all, config(votes));

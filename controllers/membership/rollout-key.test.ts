@@ -248,14 +248,14 @@ describe("a key is rotated", () => {
   });
 });
 
-test("in any order of reports, restarts and silent agents, no reload partitions the members, and all end with one key", () => {
+test("in any order of reports, restarts and silent agents, no reload partitions the members, and all end with one key", async () => {
   const name = fc.constantFrom(...NAMES);
   const event = fc.oneof(
     fc.record({ what: fc.constant("decide" as const), name }),
     fc.record({ what: fc.constantFrom("follow" as const, "report" as const), name }),
     fc.record({ what: fc.constantFrom("restart" as const, "power" as const, "agent" as const, "time" as const), name }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(event, { maxLength: 60 }), (events) => {
       const world = new World();
       for (const { what, name } of events) {

@@ -807,8 +807,8 @@ describe("in any order of events", () => {
     }),
   );
 
-  test("versions grow by one, consecutive majorities overlap, a common link remains, and the cluster converges", () => {
-    fc.assert(
+  test("versions grow by one, consecutive majorities overlap, a common link remains, and the cluster converges", async () => {
+    await fc.assert(
       fc.property(fc.integer({ min: 1, max: 4 }), fc.array(acts, { maxLength: 60, size: "max" }), (nodes, sequence) => {
         const world = new World(nodes);
         world.settle();

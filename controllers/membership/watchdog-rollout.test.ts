@@ -372,8 +372,8 @@ describe("in any order of edits, statuses, reports, refusals, losses and restart
       ["crmSeesCluster", 0, 0],
     ] satisfies Step[]),
   ];
-  test("no host has a longer timeout than the leader waits for, and all converge on the requested one", () => {
-    fc.assert(
+  test("no host has a longer timeout than the leader waits for, and all converge on the requested one", async () => {
+    await fc.assert(
       fc.property(histories, (history) => {
         const model = new HistoryModel();
         model.step("settle", 0, 0);

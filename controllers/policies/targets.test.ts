@@ -58,13 +58,13 @@ describe("the targets of a guest", () => {
     assert.deepEqual([...copies.values()], Array(20).fill(5));
   });
 
-  it("are chosen again when they are there, whatever else is", () => {
+  it("are chosen again when they are there, whatever else is", async () => {
     const some = fc.record({
       places: fc.array(fc.constantFrom("a", "b", "c"), { minLength: 1, maxLength: 8 }),
       count: fc.integer({ min: 1, max: 4 }),
       present: fc.array(fc.tuple(fc.integer({ min: 0, max: 7 }), fc.boolean())),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(some, ({ places, count, present }) => {
         const given = {
           count,

@@ -21,10 +21,6 @@ export interface Packed {
 
 /** Packs a certificate and its private key into a PKCS #12 file with the password `IDENTITY_PASSWORD`. */
 export async function pkcs12({ certificate, privateKey, nickname }: Packed): Promise<Buffer> {
-  pkijs.setEngine(
-    "node",
-    new pkijs.CryptoEngine({ name: "node", crypto: webcrypto as unknown as typeof globalThis.crypto }),
-  );
   const password = new TextEncoder().encode(IDENTITY_PASSWORD).buffer;
   const id = await webcrypto.subtle.digest("SHA-1", certificate);
   const bagAttributes = [

@@ -49,7 +49,7 @@ export async function readMessage(tunnel: Readable): Promise<number> {
 
 /** Reads exactly `bytes` bytes. @throws QuorateError ConnectionLost */
 export async function* readBytes(tunnel: Readable, bytes: number): AsyncGenerator<Buffer> {
-  for (let left = bytes; left > 0; ) {
+  for (let left = bytes; left > 0;) {
     const chunk = await readSome(tunnel, left);
     left -= chunk.length;
     yield chunk;

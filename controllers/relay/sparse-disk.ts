@@ -61,7 +61,7 @@ async function* extentsOf(disk: SparseDisk): AsyncGenerator<Extent> {
 
 /** Reads what follows the disk's size. @throws QuorateError the same errors as `readMessage` */
 export async function* readExtents(tunnel: Readable, diskBytes: number): AsyncGenerator<Extent> {
-  for (let offset = 0; offset < diskBytes; ) {
+  for (let offset = 0; offset < diskBytes;) {
     offset += await readMessage(tunnel);
     const bytes = await readMessage(tunnel);
     if (bytes > READ_BYTES || offset + bytes > diskBytes || (bytes > 0 && offset % CLUSTER_BYTES !== 0))

@@ -91,12 +91,12 @@ describe("the order of due jobs", () => {
       ["101-0", "101-1", "1000-0", "5-0", "1-0"],
     );
   });
-  test("does not depend on the order in which jobs are given", () => {
+  test("does not depend on the order in which jobs are given", async () => {
     const jobs = Array.from({ length: 8 }, (_, n) =>
       job({ id: `${100 + (n % 3)}-${n}`, guest: { id: 100 + (n % 3), node: "n1" }, lastAttemptTime: 900 * (n % 2) }),
     );
     const expected = dueJobs(jobs, "n1", 10_000, allOnline, never);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.shuffledSubarray(jobs, { minLength: jobs.length }), (shuffled) =>
         assert.deepEqual(dueJobs(shuffled, "n1", 10_000, allOnline, never), expected),
       ),
@@ -104,8 +104,10 @@ describe("the order of due jobs", () => {
   });
 });
 
-test("retries never come closer together", () => {
-  fc.assert(fc.property(fc.integer({ min: 1, max: 1000 }), (n) => retryDelaySeconds(n + 1) >= retryDelaySeconds(n)));
+test("retries never come closer together", async () => {
+  await fc.assert(
+    fc.property(fc.integer({ min: 1, max: 1000 }), (n) => retryDelaySeconds(n + 1) >= retryDelaySeconds(n)),
+  );
 });
 
 describe("conformance data", () => {

@@ -28,7 +28,7 @@ describe("a report in an annotation", () => {
     for (const qdeviceVotes of [0, -1, 1.5, "1", null, true])
       assert.deepEqual(parseNodeMembership(JSON.stringify({ ...value, qdeviceVotes })), value);
   });
-  test("is ignored if malformed", () => {
+  test("is ignored if malformed", async () => {
     for (const text of [
       undefined,
       "",
@@ -41,7 +41,7 @@ describe("a report in an annotation", () => {
     ]) {
       assert.equal(parseNodeMembership(text), undefined, text);
     }
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.json(),
         (text) => parseNodeMembership(text) === undefined || typeof parseNodeMembership(text)?.ringId === "string",
@@ -58,8 +58,8 @@ test("names of members belong to their ids one by one", () => {
     assert.equal(parseNodeMembership(JSON.stringify({ ...value, names })), undefined);
 });
 
-test("the guests of a node are read as they were written, whatever they are named", () => {
-  fc.assert(
+test("the guests of a node are read as they were written, whatever they are named", async () => {
+  await fc.assert(
     fc.property(fc.array(fc.tuple(fc.string(), fc.string())), (entries) => {
       const guests = new Map([
         ...entries,

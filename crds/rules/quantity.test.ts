@@ -16,8 +16,8 @@ test("what is not a whole number of bytes is refused", () => {
   }
 });
 
-test("a whole number of mebibytes is exact", () => {
-  fc.assert(fc.property(fc.integer({ min: 0, max: 2 ** 32 }), (n) => bytesOf(`${n}Mi`) === n * 2 ** 20));
+test("a whole number of mebibytes is exact", async () => {
+  await fc.assert(fc.property(fc.integer({ min: 0, max: 2 ** 32 }), (n) => bytesOf(`${n}Mi`) === n * 2 ** 20));
 });
 
 test("a volume has whole sectors", () => {

@@ -59,7 +59,7 @@ export async function atRest({ nodes, guests, seconds }: AtRestOptions): Promise
 
 /** Waits for the burst of writes that follows the agents' start. At rest, there are less than half as many. */
 async function untilCalm(audit: AuditLog, guests: number): Promise<void> {
-  for (let perSecond = Infinity; perSecond > 2 + guests / 100; ) {
+  for (let perSecond = Infinity; perSecond > 2 + guests / 100;) {
     const { place } = audit;
     await systemClock.sleep(WARM_UP_MS);
     const writes = audit.since(place).filter((request) => isWrite(request) && request.resource !== "leases");

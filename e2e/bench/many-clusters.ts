@@ -108,7 +108,7 @@ export async function installApi(controlPlane: ControlPlane): Promise<void> {
 export async function untilSettled(options: WorldSize, agents: BenchChild, client: KubeClient): Promise<void> {
   const limit = performance.now() + SETTLE_MS;
   const wanted = options.clusters * options.services;
-  for (let told = 0; ; ) {
+  for (let told = 0; ;) {
     const { settled } = await agents.ask<AgentsProgress>("progress");
     let isReady = "";
     if (settled === wanted) {

@@ -14,7 +14,7 @@ const [port = "", ...addresses] = process.argv.slice(2);
 process.on("message", (_message, handle) => {
   const server = handle as Server;
   server.on("connection", forward);
-  process.disconnect();
+  process.disconnect?.();
 });
 
 /** The server that accepts first gets the connection, so a host that is off delays nothing. */

@@ -16,7 +16,11 @@ export async function atConsole(
     for (const [line, answer] of dialog) {
       shown = "";
       child.stdin.write(`${line}\n`);
-      await waitFor(() => answer.test(shown) || child.exitCode !== null, DEADLINE_MS, `${answer}`).catch(() => {});
+      await waitFor(
+        () => answer.test(shown) || child.nodeChildProcess.exitCode !== null,
+        DEADLINE_MS,
+        `${answer}`,
+      ).catch(() => {});
       if (!answer.test(shown)) throw new Error(`the console of ${guest} did not show ${answer}, but: ${shown}`);
     }
   } finally {

@@ -24,7 +24,7 @@ export async function bundleProgram(
     splitting: true,
     format: "esm",
     platform: "node",
-    target: "node24",
+    target: "node26",
     chunkNames: "[name]-[hash]",
     outExtension: { ".js": ".mjs" },
     minifySyntax: true,
@@ -106,16 +106,6 @@ function copy(from: string, to: string): void {
 /** Name and version of the program, from package.json. */
 export function programVersion(): string {
   return (JSON.parse(readFileSync(join(repository, "package.json"), "utf8")) as { version: string }).version;
-}
-
-/** The Node binary that `npm ci` brought: the runtime of every part. */
-export function nodeBinary(): string {
-  return join(repository, "node_modules", "node", "bin", "node");
-}
-
-/** The path of Node's licence, which must be distributed with the binary. */
-export function nodeLicence(): string {
-  return join(repository, "node_modules", "node", "node_modules", `node-linux-${process.arch}`, "LICENSE");
 }
 
 /** Writes the files that accompany the bundle: package.json, the licence, and the relocatable launcher scripts. */

@@ -103,6 +103,13 @@ describe("the container image", { skip }, () => {
     assert.match(execFileSync(link, ["--help"], { encoding: "utf8" }), /^usage: quorate PART/);
   });
 
+  it("needs only the C and C++ libraries from a host", () => {
+    const linked = execFileSync("ldd", [join(root, "opt/quorate/bin/node")], { encoding: "utf8" });
+    const fromHost = [...linked.matchAll(/(\S+)\.so\S* => (\S+)/g)].filter(([, , path]) => !path.startsWith(root));
+    const expected = ["libc", "libdl", "libgcc_s", "libm", "libpthread", "libstdc++"];
+    assert.deepEqual(fromHost.map(([, name]) => name).sort(), expected);
+  });
+
   it("is reproducible from the same packages and programs", async () => {
     const realCache = process.env.QUORATE_CACHE;
     // A restic that was built here differs from that of conda-forge.
@@ -142,7 +149,7 @@ describe("the container image", { skip }, () => {
       said += chunk;
     });
     try {
-      for (const deadline = Date.now() + 20_000; !existsSync(socket) && Date.now() < deadline; ) await delay(50);
+      for (const deadline = Date.now() + 20_000; !existsSync(socket) && Date.now() < deadline;) await delay(50);
       assert.ok(existsSync(socket), `containerd does not come up: ${said}`);
       const run = (...args: string[]) =>
         execFileSync(ctr, ["--address", socket, "--namespace", "k8s.io", "images", ...args], { encoding: "utf8" });

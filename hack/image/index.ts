@@ -15,10 +15,12 @@ import {
 import { join } from "node:path";
 import { cacheFolder, type Progress, RESTIC_VERSION, withLock } from "../../e2e/tools/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
-import { nodeBinary, programVersion } from "./bundle.ts";
-import { makeBaseLayer, makeProgramLayer, USER_ID, withStaging } from "./layers.ts";
+import { programVersion } from "./bundle.ts";
+import { makeBaseLayer, makeProgramLayer, USER_ID } from "./layers.ts";
+import { nodeBinary } from "./node.ts";
 import { type ImageConfig, type Layer, packLayer, writeArchive } from "./oci.ts";
 import { resolvePackages } from "./packages.ts";
+import { withStaging } from "./staging.ts";
 
 export interface ImageOptions {
   /** The image's name and tag, as pods refer to it. Default: `docker.io/quorate/quorate:VERSION`. */
@@ -181,6 +183,8 @@ function shortHash(...parts: (string | Buffer)[]): string {
 }
 
 export { bundleProgram, programVersion } from "./bundle.ts";
-export { copyRestic, makeProgramFolder, withStaging } from "./layers.ts";
+export { copyRestic, makeProgramFolder } from "./layers.ts";
+export { copyNode } from "./node.ts";
 export { digestOf, packLayer } from "./oci.ts";
 export { resolvePackages } from "./packages.ts";
+export { withStaging };

@@ -2,17 +2,16 @@ import {
   chmodSync,
   copyFileSync,
   mkdirSync,
-  mkdtempSync,
   readdirSync,
   readFileSync,
   rmSync,
   symlinkSync,
   writeFileSync,
 } from "node:fs";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { resticBinary } from "../../e2e/tools/index.ts";
-import { bundleProgram, nodeBinary, nodeLicence, writeWrapper } from "./bundle.ts";
+import { bundleProgram, writeWrapper } from "./bundle.ts";
+import { copyNode } from "./node.ts";
 import { controlParagraphs, type DebianPackage, unpackPackages } from "./packages.ts";
 
 /** The controllers' uid and gid. It is numeric, so that Kubernetes can verify `runAsNonRoot`. */
@@ -53,7 +52,6 @@ export async function makeBaseLayer(root: string, packages: readonly DebianPacka
     "run",
     "root",
     "var/lib/dpkg/status.d",
-    "opt/quorate/bin",
   ]) {
     mkdirSync(join(root, folder), { recursive: true });
   }
@@ -75,7 +73,7 @@ export async function makeBaseLayer(root: string, packages: readonly DebianPacka
   writeFileSync(join(root, "etc/group"), `root:x:0:\nquorate:x:${USER_ID}:\n`);
   mkdirSync(join(root, "tmp"), { recursive: true });
   chmodSync(join(root, "tmp"), 0o1777);
-  copyNode(join(root, "opt/quorate"));
+  await copyNode(join(root, "opt/quorate/bin"));
   await copyRestic(join(root, "opt/quorate"));
 }
 
@@ -86,17 +84,11 @@ export async function copyRestic(folder: string): Promise<void> {
   copyFileSync(join(import.meta.dirname, "../../e2e/tools/restic/LICENSE"), join(folder, "bin/restic.LICENSE"));
 }
 
-function copyNode(folder: string): void {
-  copyFileSync(nodeBinary(), join(folder, "bin/node"));
-  chmodSync(join(folder, "bin/node"), 0o755);
-  copyFileSync(nodeLicence(), join(folder, "bin/node.LICENSE"));
-}
-
 /** Fills `folder` with what the image has in /opt/quorate: the program and Node. */
 export async function makeProgramFolder(folder: string): Promise<void> {
   await bundleProgram(folder);
   writeWrapper(folder);
-  copyNode(folder);
+  await copyNode(join(folder, "bin"));
 }
 
 /** Writes the top layer, which has only the program and is a few megabytes. */
@@ -105,17 +97,6 @@ export async function makeProgramLayer(root: string): Promise<void> {
   mkdirSync(folder, { recursive: true });
   await bundleProgram(folder);
   writeWrapper(folder);
-}
-
-/** Runs `work` with a new folder with the usual permissions, and removes it afterwards. */
-export async function withStaging<T>(work: (folder: string) => Promise<T>): Promise<T> {
-  const folder = mkdtempSync(join(tmpdir(), "quorate-image-"));
-  chmodSync(folder, 0o755);
-  try {
-    return await work(folder);
-  } finally {
-    rmSync(folder, { recursive: true, force: true });
-  }
 }
 
 function authorities(folder: string): string {

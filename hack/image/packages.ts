@@ -1,4 +1,4 @@
-import { mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync } from "node:fs";
+import { mkdtempSync, readdirSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { execa } from "execa";
 import { cacheFolder } from "../../e2e/tools/index.ts";
@@ -19,6 +19,7 @@ export const PACKAGES = [
   "busybox-static",
   "ca-certificates",
   "corosync-qnetd",
+  "libatomic1",
   "libc6",
   "libcap2",
   "libgcc-s1",
@@ -63,14 +64,14 @@ const LEFT_OUT = [
 ];
 
 /**
- * The packages of the image in the version this machine's package index has today, sorted.
+ * Packages, by default the image's, in the versions of this machine's package index, sorted.
  * @throws QuorateError `environment` on a machine without apt or with empty package lists.
  */
-export async function resolvePackages(): Promise<DebianPackage[]> {
+export async function resolvePackages(names: readonly string[] = PACKAGES): Promise<DebianPackage[]> {
   let listed: string;
   try {
     // Otherwise apt names the strongest hash of the index, which on Ubuntu is SHA-512.
-    const args = ["download", "--print-uris", "-o", "Acquire::ForceHash=SHA256", ...PACKAGES];
+    const args = ["download", "--print-uris", "-o", "Acquire::ForceHash=SHA256", ...names];
     listed = (await execa("apt-get", args, { timeout: 60_000 })).stdout;
   } catch (error) {
     throw new QuorateError(
@@ -81,10 +82,10 @@ export async function resolvePackages(): Promise<DebianPackage[]> {
   const packages = [...listed.matchAll(/^'[^']+' (\S+) \d+ SHA256:([0-9a-f]{64})$/gm)].map(
     ([, file = "", sha256 = ""]) => ({ file, sha256 }),
   );
-  if (packages.length !== PACKAGES.length) {
+  if (packages.length !== names.length) {
     throw new QuorateError(
       "NoPackages",
-      `apt-get names ${packages.length} of the ${PACKAGES.length} packages of the image; run apt-get update`,
+      `apt-get names ${packages.length} of the ${names.length} packages of the image; run apt-get update`,
     );
   }
   return packages.sort((a, b) => (a.file < b.file ? -1 : 1));
@@ -117,6 +118,12 @@ export async function unpackPackages(packages: readonly DebianPackage[], root: s
   for (const name of readdirSync(programs)) if (!PROGRAMS.includes(name)) rmSync(join(programs, name));
 }
 
+/** Extracts whole packages into `root`, without installing them. */
+export async function extractPackages(names: readonly string[], root: string): Promise<void> {
+  for (const file of await downloaded(await resolvePackages(names)))
+    await execa("dpkg-deb", ["--extract", file, root], { timeout: 60_000 });
+}
+
 /** The control paragraph of each package: scanners for vulnerabilities read them in the image. */
 export async function controlParagraphs(packages: readonly DebianPackage[]): Promise<{ name: string; text: string }[]> {
   const files = await downloaded(packages);
@@ -134,8 +141,8 @@ async function downloaded(packages: readonly DebianPackage[]): Promise<string[]>
   if (packages.every(({ sha256 }) => have.has(`${sha256}.deb`))) return paths;
   const folder = mkdtempSync(join(cacheFolder("debian"), "download-"));
   try {
-    mkdirSync(folder, { recursive: true });
-    await execa("apt-get", ["download", "--quiet", ...PACKAGES], { cwd: folder, timeout: 600_000 });
+    const names = packages.map(({ file }) => file.slice(0, file.indexOf("_")));
+    await execa("apt-get", ["download", "--quiet", ...names], { cwd: folder, timeout: 600_000 });
     for (const { file, sha256 } of packages)
       renameSync(join(folder, file), join(cacheFolder("debian"), `${sha256}.deb`));
   } finally {

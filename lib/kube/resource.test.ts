@@ -7,8 +7,8 @@ import { formatKey, keyOf, parseKey } from "./resource.ts";
 const name = fc.stringMatching(/^[a-z0-9][a-z0-9.-]{0,20}$/);
 
 describe("keys", () => {
-  it("are read back as they were written", () => {
-    fc.assert(
+  it("are read back as they were written", async () => {
+    await fc.assert(
       fc.property(name, fc.option(name, { nil: undefined }), (objectName, namespace) => {
         const key = namespace === undefined ? { name: objectName } : { namespace, name: objectName };
         assert.deepEqual(parseKey(formatKey(key)), key);

@@ -3,8 +3,7 @@ import { errorOfAnswer } from "./api-errors.ts";
 import type { KubeObject, ResourceType } from "./resource.ts";
 
 export type WatchEvent<T> =
-  | { type: "ADDED" | "MODIFIED" | "DELETED"; object: T }
-  | { type: "BOOKMARK"; resourceVersion: string };
+  { type: "ADDED" | "MODIFIED" | "DELETED"; object: T } | { type: "BOOKMARK"; resourceVersion: string };
 
 const MAX_LINE = 32 * 1024 * 1024;
 

@@ -61,7 +61,7 @@ describe("the examples of the grammar", () => {
   const times = (text: string, count: number, after = monday - 1, zone = "UTC") => {
     const schedule = parseSchedule(text);
     const found: string[] = [];
-    for (let last = after; found.length < count; ) {
+    for (let last = after; found.length < count;) {
       const next = nextRun(schedule, last, zone);
       if (next === undefined) break;
       found.push(new Date(next * 1000).toISOString().slice(8, 16));
@@ -227,8 +227,8 @@ describe("properties", () => {
     .map((parts) => parts.filter((part) => part !== null).join(" "));
   const anyTime = fc.integer({ min: 0, max: 4_102_444_800 });
 
-  test("the next run is later, its wall-clock time is one of the schedule, and nothing lies between", () => {
-    fc.assert(
+  test("the next run is later, its wall-clock time is one of the schedule, and nothing lies between", async () => {
+    await fc.assert(
       fc.property(text, anyTime, fc.constantFrom(...ZONES), fc.nat(), (source, after, zone, between) => {
         const schedule = parseSchedule(source);
         const found = nextRun(schedule, after, zone);
@@ -244,7 +244,7 @@ describe("properties", () => {
     );
   });
 
-  test("near a clock change, the next run matches a minute-by-minute search", () => {
+  test("near a clock change, the next run matches a minute-by-minute search", async () => {
     const changes: [string, number][] = [
       ["Europe/Vienna", Date.parse("2026-03-29T01:00:00Z")],
       ["Europe/Vienna", Date.parse("2026-10-25T01:00:00Z")],
@@ -253,7 +253,7 @@ describe("properties", () => {
       ["America/Sao_Paulo", Date.parse("2018-11-04T03:00:00Z")],
     ];
     const hours = fc.tuple(field(0, 4), field(0, 59)).map((parts) => parts.join(":"));
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.oneof(hours, field(0, 59)),
         fc.constantFrom(...changes),
@@ -272,9 +272,9 @@ describe("properties", () => {
     );
   });
 
-  test("no text breaks the parser: it is read or refused", () => {
+  test("no text breaks the parser: it is read or refused", async () => {
     const noise = fc.oneof(fc.string({ maxLength: 30 }), fc.stringMatching(/^[a-z0-9*.,:/ -]{0,20}$/));
-    fc.assert(
+    await fc.assert(
       fc.property(noise, (source) => {
         try {
           nextRun(parseSchedule(source), 1_700_000_000, "Europe/Vienna");

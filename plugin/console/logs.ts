@@ -33,7 +33,7 @@ export async function printLog(
     // The agent resends the whole console log on each reconnect, so print only the part that is new.
     const log = await nextPiece(tunnel);
     await print(newInLog(seen, log));
-    for (seen = log; ; ) {
+    for (seen = log; ;) {
       const piece = await nextPiece(tunnel);
       seen = Buffer.concat([seen, piece]).subarray(-MAX_LOG_BYTES);
       await print(piece);

@@ -72,7 +72,7 @@ export async function openWithReplay(
 }
 
 async function answerTo({ client, clock, signal }: SessionContext, key: ObjectKey, node: string) {
-  for (const endMs = clock.elapsedMs() + ANSWER_MS; clock.elapsedMs() < endMs; ) {
+  for (const endMs = clock.elapsedMs() + ANSWER_MS; clock.elapsedMs() < endMs;) {
     await clock.sleep(POLL_MS, signal);
     const session = await client.get(CONSOLE_SESSIONS, key, { signal });
     if (session === undefined) throw new QuorateError("ConnectionLost", `ConsoleSession "${key.name}" was deleted`);

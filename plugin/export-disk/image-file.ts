@@ -46,7 +46,7 @@ export class ImageFile implements AsyncDisposable {
     }
     if (format === "raw") await this.#file.truncate(diskBytes).catch(fail);
     for await (const { offset, data } of format === "raw" ? extents() : asQcow2(extents(), diskBytes))
-      for (let at = 0; at < data.length; )
+      for (let at = 0; at < data.length;)
         at += (await this.#file.write(data, at, data.length - at, offset + at).catch(fail)).bytesWritten;
     await readMessage(tunnel);
     await this.#file.sync().catch(fail);

@@ -51,7 +51,7 @@ describe("the API server accepts the output of an import", { skip: whyNoControlP
   if (LONG)
     it("of damaged trees", () =>
       fc.assert(
-        fc.asyncProperty(damagedTrees, (files) => takes(yamlOf(imported(files).manifests))),
+        fc.property(damagedTrees, (files) => takes(yamlOf(imported(files).manifests))),
         { numRuns: 40, endOnFailure: true },
       ));
 });

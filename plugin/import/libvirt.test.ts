@@ -149,7 +149,7 @@ it("rejects an invalid domain with the line number", () => {
   assert.throws(() => of(DOMAIN.replace(">hvm<", ">exe<")), /d.xml:14: not a fully virtualized/);
 });
 
-it("a damaged domain gives a valid Guest, or is refused", () => {
+it("a damaged domain gives a valid Guest, or is refused", async () => {
   const holds = (text, driver) => {
     try {
       const { told: _, ...guest } = of(text, { driver });
@@ -160,7 +160,7 @@ it("a damaged domain gives a valid Guest, or is refused", () => {
   };
   const values = /<\/?[\w:]+|\s+[\w:]+='|'|\s*\/?>\s*/;
   const drivers = fc.constantFrom(undefined, "libvirt");
-  fc.assert(fc.property(damaged(DOMAIN, new RegExp(`(?:${values.source})+`)), drivers, holds), {
+  await fc.assert(fc.property(damaged(DOMAIN, new RegExp(`(?:${values.source})+`)), drivers, holds), {
     numRuns: LONG ? 1000 : 50,
   });
 });

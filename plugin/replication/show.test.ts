@@ -14,9 +14,9 @@ describe("the new lines of a log", () => {
     assert.deepEqual(newLines(["a", "b"], ["x", "y"]), ["x", "y"]);
   });
 
-  it("put together give the whole log, for any window and any steps", () => {
+  it("put together give the whole log, for any window and any steps", async () => {
     const steps = fc.array(fc.integer({ min: 0, max: 4 }), { maxLength: 20 });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.integer({ min: 5, max: 9 }), steps, (window, grown) => {
         const all: string[] = [];
         let printed: readonly string[] = [];

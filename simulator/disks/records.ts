@@ -50,7 +50,7 @@ export function includes(content: Content, other: Content): boolean {
 /** The data loss if a guest continues from `content`: milliseconds from the first to the last write that it lacks. */
 export function missingSpan(content: Content, newest: Content): number {
   let first = newest;
-  for (let [kept, lost] = [content, newest]; kept !== lost; ) {
+  for (let [kept, lost] = [content, newest]; kept !== lost;) {
     if (numberOf(kept) > numberOf(lost) || isTorn(kept)) kept = kept?.previous;
     else [first, lost] = [lost, lost?.previous];
   }

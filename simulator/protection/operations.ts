@@ -152,7 +152,9 @@ export async function declareStore(admin: KubeApi): Promise<void> {
 function clone(op: Op, world: Stage): void {
   const { metadata, status } = named(op, world, GUEST_SNAPSHOTS, (each) => each.status?.definition !== undefined) ?? {};
   if (metadata === undefined || status?.definition === undefined || status.nodeName === undefined) return;
-  const spec = cloneSpec(status.definition as Parameters<typeof cloneSpec>[0], { snapshotName: metadata.name });
+  const spec = cloneSpec(status.definition as object as Parameters<typeof cloneSpec>[0], {
+    snapshotName: metadata.name,
+  });
   const [name, vmid] = [String(op.as), vmidOf(String(op.as))];
   if (spec === undefined) return;
   create(world, GUESTS, {

@@ -108,7 +108,7 @@ async function connect({ caller, node, repository, signal }: Call, command: stri
 }
 
 async function transfer({ caller, node, repository, signal }: Call, volumes: number): Promise<void> {
-  for (let [done, downMs] = [0, 0]; done < volumes; ) {
+  for (let [done, downMs] = [0, 0]; done < volumes;) {
     await caller.sleep(POLL_MS, signal);
     const { isUp, volumeMs } = repository.linkOf(node);
     if (isUp) done += POLL_MS / volumeMs;

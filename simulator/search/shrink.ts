@@ -31,7 +31,7 @@ async function anyOf(worlds: Iterable<Plan>, accept: Accept): Promise<boolean> {
 async function shrinkHistory(world: Plan, accept: Accept): Promise<void> {
   let history = world.history;
   for (let size = Math.ceil(history.length / 2); size >= 1; size = size === 1 ? 0 : Math.ceil(size / 2)) {
-    for (let start = 0; start < history.length; ) {
+    for (let start = 0; start < history.length;) {
       const shorter: readonly Timed[] = [...history.slice(0, start), ...history.slice(start + size)];
       if (await accept({ ...world, history: shorter })) history = shorter;
       else start += size;

@@ -61,9 +61,9 @@ describe("accepts what the membership controller writes", () => {
       { numRuns: 300 },
     ));
 
-  test("for 100 nodes with 8 links", () => {
+  test("for 100 nodes with 8 links", async () => {
     const numbers = [0, 1, 2, 3, 4, 5, 6, 7];
-    const [large] = fc.sample(config, { numRuns: 1, seed: 1 });
+    const [large] = await fc.sample(config, { numRuns: 1, seed: 1 });
     assert.ok(large);
     const addresses = numbers.map((link) => ({ link, address: "fd00:1234:5678:9abc:def0:1234:5678:9abc" }));
     const nodes = Array.from({ length: 100 }, (_, i) => ({

@@ -9,8 +9,7 @@ import { CommandError, type Host } from "../../host/index.ts";
  * - `Unresponsive`: it was asked and did not answer in time (frozen, starved). Nothing may be concluded from silence.
  */
 export type Quorum =
-  | { state: "NotInstalled" | "Stopped" | "Unresponsive"; message: string }
-  | ({ state: "Running" } & QuorumAnswer);
+  { state: "NotInstalled" | "Stopped" | "Unresponsive"; message: string } | ({ state: "Running" } & QuorumAnswer);
 
 export interface QuorumAnswer {
   nodeId: number;

@@ -24,8 +24,8 @@ test("omits lines that contain a secret in any encoding", () => {
     assert.equal(withoutSecrets(`it failed\nran ipmitool -P ${form} -H x`, [secret]), "it failed", form);
 });
 
-test("never reveals a secret, for any text", () => {
-  fc.assert(
+test("never reveals a secret, for any text", async () => {
+  await fc.assert(
     fc.property(
       fc.string({ unit: "grapheme-ascii", minLength: 1 }),
       fc.string(),

@@ -28,7 +28,7 @@ function watch(world: World) {
   });
   return async (seconds: number) => {
     await turn();
-    for (const endMs = world.nowMs + seconds * 1000; world.nowMs < endMs; ) {
+    for (const endMs = world.nowMs + seconds * 1000; world.nowMs < endMs;) {
       await world.keeper.tick();
       const nextMs = world.nowMs + 500;
       while (alarm.atMs <= nextMs) {

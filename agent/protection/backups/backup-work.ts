@@ -76,7 +76,7 @@ async function lockSettled(parts: BackupParts, backup: Backup, signal: AbortSign
       throw new QuorateError("Locked", classify(error).message);
     });
   const hasArrived = () => (caches.guest(guestName)?.status?.lastNodeName ?? node) === node;
-  for (const untilMs = clock.elapsedMs() + ARRIVAL_MS; !hasArrived() && clock.elapsedMs() <= untilMs; )
+  for (const untilMs = clock.elapsedMs() + ARRIVAL_MS; !hasArrived() && clock.elapsedMs() <= untilMs;)
     await clock.sleep(1_000, signal);
   const onWait = (message: string) => {
     const { conditions } = phaseOf(parts, backup, "Snapshotting", { reason: "Locked", message });

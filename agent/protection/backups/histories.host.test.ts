@@ -7,7 +7,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { resticBinary } from "../../../e2e/tools/index.ts";
 import { systemClock } from "../../../lib/clock.ts";
 import { replicate, SnapshotMutex } from "../../replication/jobs/index.ts";
@@ -53,7 +53,7 @@ test("whatever happens between backups, each that is listed restores to its snap
     await history.check();
   };
   const { SEED = 26, RUNS = 3 } = process.env;
-  await fc.assert(fc.asyncProperty(rounds, holds), { seed: Number(SEED), numRuns: Number(RUNS), endOnFailure: true });
+  await fc.assert(fc.property(rounds, holds), { seed: Number(SEED), numRuns: Number(RUNS), endOnFailure: true });
   t.diagnostic(JSON.stringify(Object.fromEntries(seen)));
   for (const what of ["killed", "pieces after a move"]) assert.ok(seen.has(what), what);
 });

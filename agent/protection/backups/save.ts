@@ -166,7 +166,7 @@ async function saveOn(restic: Restic, order: SaveOrder, volumes: Volume[], first
   const [readBytes, diskBytes] = [left(), sum(volumes.map(({ sizeBytes }) => sizeBytes))];
   let addedBytes = 0;
   let needsReadBack = order.trustedSinceMs !== undefined && first === undefined;
-  for (let parent = first; ; ) {
+  for (let parent = first; ;) {
     await host.run("rm", ["-rf", "--", folder], { timeoutMs: TIMEOUT_MS });
     await host.folders.make(`${folder}/volumes`, 0o700);
     const generation = (parent?.index.generation ?? 0) + 1;

@@ -219,8 +219,8 @@ const step = fc.oneof(
   },
 );
 
-test("wherever the guest has been, every copy can be updated incrementally, and the snapshots kept for that are bounded", () => {
-  fc.assert(
+test("wherever the guest has been, every copy can be updated incrementally, and the snapshots kept for that are bounded", async () => {
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 60, size: "max" }), (history) => {
       const world = new World();
       for (const one of history) {

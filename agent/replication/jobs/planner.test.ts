@@ -514,8 +514,8 @@ const steps = fc.constantFrom<Step>(
   "source taken back",
 );
 
-test("in any history a plan is carried out without force, loses nothing that is not the job's own, and a refusal has a cause", () => {
-  fc.assert(
+test("in any history a plan is carried out without force, loses nothing that is not the job's own, and a refusal has a cause", async () => {
+  await fc.assert(
     fc.property(fc.array(steps, { maxLength: 40, size: "max" }), (history) => {
       const world = new World();
       let name = 0;
@@ -599,8 +599,8 @@ function runOnce(world: World, how: Step, name: string): void {
   );
 }
 
-test("neither names nor clocks decide: with any other names and times the base is the same", () => {
-  fc.assert(
+test("neither names nor clocks decide: with any other names and times the base is the same", async () => {
+  await fc.assert(
     fc.property(
       fc.uniqueArray(fc.integer({ min: 1, max: 50 }), { minLength: 1, maxLength: 12 }),
       fc.uniqueArray(fc.integer({ min: 1, max: 50 }), { maxLength: 12 }),

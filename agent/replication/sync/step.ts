@@ -66,8 +66,7 @@ export interface Leave {
 }
 
 export type Action =
-  | Leave
-  | { readonly type: "Wait" | "Join" | "RecordInSync" | "Replicate" | "Hold" | "Resume" | "Clear" };
+  Leave | { readonly type: "Wait" | "Join" | "RecordInSync" | "Replicate" | "Hold" | "Resume" | "Clear" };
 
 const WAIT: Action = { type: "Wait" };
 

@@ -222,7 +222,7 @@ export class Attempt {
     await this.#lock.convert({ operation: "VolumeMoveRestart" });
     this.#show("WaitingForRestart");
     const stopMs = stopTimeoutOf(this.#guest, this.#parts.caches.resource(name)) * 1000;
-    for (const until = clock.elapsedMs() + STOP_WITHIN_MS + stopMs; guests.running(name) !== false; ) {
+    for (const until = clock.elapsedMs() + STOP_WITHIN_MS + stopMs; guests.running(name) !== false;) {
       const message = `the container was not restarted for the final sync: kubectl quorate restart ${name} -n ${namespace}`;
       if (clock.elapsedMs() > until) throw new QuorateError("WaitingForStop", message);
       await clock.sleep(POLL_MS, this.#lock.signal);

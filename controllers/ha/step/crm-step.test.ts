@@ -561,8 +561,8 @@ test("guests and nodes can be named like built-in object properties", () => {
   assert.ok(elsewhere.events.some(({ kind }) => kind === "command.rejected"));
 });
 
-test("in any history: no recovery without the lease in the CRM's hands, no two commands at once, no doubled uid", () => {
-  fc.assert(
+test("in any history: no recovery without the lease in the CRM's hands, no two commands at once, no doubled uid", async () => {
+  await fc.assert(
     fc.property(fc.array(anyRound, { minLength: 1, maxLength: 15, size: "max" }), anyNames, (rounds, names) => {
       let state = initialCrmState({}, {}, 0);
       const owners = new Map<string, string>();

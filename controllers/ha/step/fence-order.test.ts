@@ -82,8 +82,8 @@ describe("the order to switch a lost host off", () => {
     milliseconds: fc.nat(60_000),
   });
 
-  test("in any history: one uid is one order, given to an agent that is there, and what is off stays off", () => {
-    fc.assert(
+  test("in any history: one uid is one order, given to an agent that is there, and what is off stays off", async () => {
+    await fc.assert(
       fc.property(fc.array(anyStep, { maxLength: 30 }), (steps) => {
         const orders = new Map<string, string>();
         const leader = new Leader();

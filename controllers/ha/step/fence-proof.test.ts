@@ -69,9 +69,9 @@ const courses: fc.Arbitrary<Course> = fc.record({
   answerAge: fc.integer({ min: 0, max: 1500 }),
 });
 
-test("replaying a stored proof gives the gate's original verdict", () => {
+test("replaying a stored proof gives the gate's original verdict", async () => {
   let proofs = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(courses, (course) => {
       const found = opened(course);
       if (found === undefined) return;

@@ -228,7 +228,7 @@ describe("a guest that another node reports as running", () => {
     assert.equal(recover(["n2", "n3"])?.state, "Error");
   });
 
-  test("property: no step commands its start on a node while it runs on another alone", () => {
+  test("property: no step commands its start on a node while it runs on another alone", async () => {
     const states = [
       "RequestStart",
       "Started",
@@ -239,7 +239,7 @@ describe("a guest that another node reports as running", () => {
       "Relocate",
       "Migrate",
     ] as const;
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.constantFrom(...states),
         fc.constantFrom("n1", "n2", "n3"),

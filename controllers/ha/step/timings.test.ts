@@ -28,13 +28,13 @@ test("a token of 1 s and a watchdog of 5 s recover within 15 s", () => {
   );
 });
 
-test("derived timings always satisfy the safety inequalities, including the lease's", () => {
+test("derived timings always satisfy the safety inequalities, including the lease's", async () => {
   const settings = fc.record({
     nodes: fc.integer({ min: 1, max: 50 }),
     watchdogTimeoutSeconds: fc.integer({ min: 5, max: 300 }),
     tokenMilliseconds: fc.integer({ min: 1000, max: 60_000 }),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(settings, (given) => {
       const result = deriveTimings(given);
       if (!result.ok) return;

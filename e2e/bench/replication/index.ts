@@ -1,8 +1,8 @@
 /** Compares replication with other tools: btrfs on this machine, and kernel ZFS in an emulated one. */
-import { copyFileSync, existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { bundleProgram } from "../../../hack/image/index.ts";
+import { bundleProgram, copyNode } from "../../../hack/image/index.ts";
 import { QuorateError } from "../../../lib/errors.ts";
 import { run, waitFor } from "../../lab/index.ts";
 import { makeSecondDisk } from "../../lab/machines/disk-image.ts";
@@ -20,7 +20,7 @@ export async function replication(contest: Contest): Promise<void> {
   try {
     const source = (name: string) => join(import.meta.dirname, name);
     await bundleProgram(`${folder}/program`, { contest: source("contest.ts"), agent: source("agent.ts") });
-    copyFileSync(process.execPath, `${folder}/program/node`);
+    await copyNode(`${folder}/program`);
     await (contest.type === "ZFS" ? inMachine : here)(folder, contest);
   } finally {
     rmSync(folder, { recursive: true });

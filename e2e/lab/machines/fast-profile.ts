@@ -34,7 +34,7 @@ try {
   await arm(machine);
   await machine.save("armed");
   let resets = 0;
-  for (let leftMs = Number(values.minutes) * 60_000; leftMs > 0; ) {
+  for (let leftMs = Number(values.minutes) * 60_000; leftMs > 0;) {
     await machine.restore("armed");
     const resetMs = await machine.resetAfter({ cause: LOAD }, leftMs);
     if (resetMs === undefined) break;

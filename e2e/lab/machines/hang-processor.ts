@@ -33,7 +33,7 @@ export async function hangProcessor(path: string): Promise<void> {
 
 async function ask(socket: Socket, request: string): Promise<string> {
   socket.write(packet(request));
-  for (let said = ""; ; ) {
+  for (let said = ""; ;) {
     said += (await once(socket, "data"))[0];
     // Skip stop replies, such as S05 or T05thread:01;
     const [, answer] = /\$(?![ST])([^#]*)#../.exec(said) ?? [];

@@ -1,7 +1,7 @@
-import { copyFileSync, cpSync, mkdtempSync, rmSync } from "node:fs";
+import { cpSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { installProgram } from "../../../hack/image/index.ts";
+import { makeProgramFolder } from "../../../hack/image/index.ts";
 import { makeSecondDisk } from "./disk-image.ts";
 
 /** Where the program is on the disk. */
@@ -11,10 +11,7 @@ export const PROGRAM = "opt/quorate";
 export async function makeProgramDisk(disk: string): Promise<void> {
   const staging = mkdtempSync(join(tmpdir(), "quorate-program-"));
   try {
-    await installProgram(staging);
-    const node = join(staging, PROGRAM, "bin/node");
-    rmSync(node);
-    copyFileSync(process.execPath, node);
+    await makeProgramFolder(join(staging, PROGRAM));
     cpSync(join(import.meta.dirname, "units"), join(staging, "units"), { recursive: true });
     await makeSecondDisk(staging, disk);
   } finally {

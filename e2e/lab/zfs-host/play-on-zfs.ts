@@ -1,7 +1,7 @@
 /** Runs a program on a host that has ZFS in the kernel, QEMU and LXC. */
 import { copyFileSync } from "node:fs";
 import { join } from "node:path";
-import { bundleProgram } from "../../../hack/image/index.ts";
+import { bundleProgram, copyNode } from "../../../hack/image/index.ts";
 import { whyNoLab } from "../index.ts";
 import { ZfsHost } from "./zfs-host.ts";
 
@@ -25,6 +25,6 @@ export async function playOnZfs(program: string, pools: readonly string[]): Prom
 /** Afterwards, `PROGRAM` runs this program on the host. */
 export async function addProgram({ lab }: ZfsHost, program: string): Promise<void> {
   await bundleProgram(lab.shared, { play: program });
-  copyFileSync(process.execPath, join(lab.shared, "node"));
+  await copyNode(lab.shared);
   copyFileSync("/usr/bin/busybox", join(lab.shared, "busybox"));
 }

@@ -65,9 +65,9 @@ describe("against the parser of the installed corosync", { skip: absent }, () =>
     test(name, () => void assertAgreement(readFileSync(join(files, name), "utf8")));
   }
 
-  test("both accept a text or reject it at the same line, and accepted texts stay valid when rewritten", () => {
+  test("both accept a text or reject it at the same line, and accepted texts stay valid when rewritten", async () => {
     const counts = { taken: 0, refused: 0 };
-    fc.assert(
+    await fc.assert(
       fc.property(someTexts, (text) => {
         counts[assertAgreement(text) ? "taken" : "refused"] += 1;
       }),

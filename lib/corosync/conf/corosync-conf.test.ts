@@ -32,9 +32,9 @@ describe("the files of testdata", () => {
   }
 });
 
-test("every parsed file round-trips", () => {
+test("every parsed file round-trips", async () => {
   let taken = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(someTexts, (text) => {
       const conf = readOrRefused(text);
       if (conf === undefined) return;

@@ -142,7 +142,7 @@ it("a collection of one and a blank disk are taken, and other forms are refused 
   assert.throws(() => edited([system, "<Content/>"]), /OVF 0.9/);
 });
 
-it("a damaged descriptor gives a valid template, or is refused", () => {
+it("a damaged descriptor gives a valid template, or is refused", async () => {
   const holds = (text) => {
     try {
       assert.deepEqual(
@@ -153,7 +153,7 @@ it("a damaged descriptor gives a valid template, or is refused", () => {
       if (error.reason !== "InvalidFile") throw error;
     }
   };
-  fc.assert(fc.property(damaged(DESCRIPTOR, /(?:<\/?[\w:]+|\s+[\w:]+="|"|\s*\/?>\s*)+/), holds), {
+  await fc.assert(fc.property(damaged(DESCRIPTOR, /(?:<\/?[\w:]+|\s+[\w:]+="|"|\s*\/?>\s*)+/), holds), {
     numRuns: LONG ? 1000 : 30,
   });
 });

@@ -17,7 +17,7 @@ export function resolved(text: string | undefined, envelope: Element, scopes: re
   const properties = scopes
     .flatMap((scope) => scope.all("ProductSection"))
     .flatMap((section) => section.all("Property").map((property) => ({ property, section: section.attributes })));
-  for (let value = text; ; ) {
+  for (let value = text; ;) {
     const [, name] = /^\$\{(.+)\}$/.exec(value?.trim() ?? "") ?? [];
     if (name === undefined) return value;
     const at = properties.findIndex(({ property: { attributes }, section }) =>

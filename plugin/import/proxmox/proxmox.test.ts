@@ -474,17 +474,17 @@ describe("the files", () => {
 });
 
 describe("properties", () => {
-  it("a damaged tree gives valid objects of different names", () => {
+  it("a damaged tree gives valid objects of different names", async () => {
     const holds = (files) => {
       const { manifests, notices } = imported(files);
       for (const manifest of manifests) assert.deepEqual(validate(manifest.kind, objectOf(manifest)), []);
       assert.equal(new Set(manifests.map(({ kind, name }) => `${kind}/${name}`)).size, manifests.length);
       assert.ok(notices.every((line) => !line.includes("\n")));
     };
-    fc.assert(fc.property(damagedTrees, holds), { numRuns: LONG ? 1000 : 50 });
+    await fc.assert(fc.property(damagedTrees, holds), { numRuns: LONG ? 1000 : 50 });
   });
 
-  it("each line of any text is a comment, a section, or reported if unused", () => {
+  it("each line of any text is a comment, a section, or reported if unused", async () => {
     const line = fc.oneof(
       fc.stringMatching(/^\t?[a-c]{1,2}[: ]{1,2}[a-c,=]{0,3}$/),
       fc.stringMatching(/^[^\n#[]{0,8}$/),
@@ -501,10 +501,10 @@ describe("properties", () => {
       }
       assert.deepEqual([told(keys), told(sections)], [expected, expected]);
     };
-    fc.assert(fc.property(fc.array(line), holds));
+    await fc.assert(fc.property(fc.array(line), holds));
   });
 
-  it("any names become valid and different ones", () => {
+  it("any names become valid and different ones", async () => {
     const name = fc.oneof(fc.stringMatching(/^[aA._-]{0,3}(-[23])?$/), fc.string({ unit: "grapheme", maxLength: 20 }));
     const holds = (wanted) => {
       const names = [
@@ -513,6 +513,6 @@ describe("properties", () => {
       assert.equal(new Set(names).size, wanted.length);
       for (const each of names) assert.match(each, /^[a-z0-9]([a-z0-9-]{0,6}[a-z0-9])?$/);
     };
-    fc.assert(fc.property(fc.array(name), holds));
+    await fc.assert(fc.property(fc.array(name), holds));
   });
 });

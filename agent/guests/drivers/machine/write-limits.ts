@@ -55,7 +55,7 @@ export async function areWritesLimited(qmp: Qmp): Promise<boolean> {
 export async function stallWrites(qmp: Qmp, clock: Clock): Promise<number> {
   await limitWrites(qmp, 1);
   const [first, until] = [await completedWrites(qmp), clock.elapsedMs() + FIRST_WRITE_MS];
-  for (let before = first; ; ) {
+  for (let before = first; ;) {
     await clock.sleep(POLL_MS);
     const now = await completedWrites(qmp);
     if ((now !== first && now === before) || clock.elapsedMs() >= until) return now;

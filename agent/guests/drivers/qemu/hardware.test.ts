@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { FakeHost } from "../../../host/testing/fake-host.ts";
 import { HardwareRecords } from "../hardware-records.ts";
 import { addressesIn } from "../machine/addresses.ts";
@@ -36,9 +36,9 @@ const machines = fc
     }),
   );
 
-test("no edit of a spec moves a device that stays, and no two devices share an address", () => {
+test("no edit of a spec moves a device that stays, and no two devices share an address", async () => {
   const kind = ({ bus }) => bus.replace("Bridge", "");
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(machines, { minLength: 2, maxLength: 6 }), (edits) => {
       let before = plan(edits[0]);
       for (const guest of edits) {
@@ -123,7 +123,7 @@ test("only changes that need a restart are pending", () => {
   assert.deepEqual(pending({ cpus: 2, volumes: [] }, { tpm: "Enabled" }), ["machine.tpm", "resources.cpu", "volumes"]);
 });
 
-test("of what a guest agent says, only reachable addresses of the machine's own cards are shown", () => {
+test("of what a guest agent says, only reachable addresses of the machine's own cards are shown", async () => {
   const card = (mac, ...all) => ({
     "hardware-address": mac,
     "ip-addresses": all.map((one) => ({ "ip-address": one })),
@@ -131,7 +131,7 @@ test("of what a guest agent says, only reachable addresses of the machine's own 
   const taps = [{ macAddress: "own" }];
   const answer = [null, card("docker", "172.17.0.1"), card("own", "fe80::1", "2001:db8::1", "\x1b[2J", 7, "192.0.2.1")];
   assert.deepEqual(addressesIn(answer, taps), ["192.0.2.1", "2001:db8::1"]);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.jsonValue(), (anything) => addressesIn(anything, taps).length === 0),
     { seed: 1 },
   );

@@ -392,7 +392,7 @@ describe("a running machine", { skip }, () => {
       await n1.guests.stop(guest, { timeoutSeconds: 0 });
     };
     const specs = fc.array(spec, { minLength: 5, maxLength: 7 });
-    await fc.assert(fc.asyncProperty(specs, holds), { numRuns: 5, endOnFailure: true });
+    await fc.assert(fc.property(specs, holds), { numRuns: 5, endOnFailure: true });
   });
 
   test("with Linux uses a new card and a new disk, also after a migration, and releases them", {

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { mayUseIoThreads } from "../machine/index.ts";
 import { guestId, guestOfUnit, imageFile, macAddressOf, unitOf } from "../names.ts";
 import { MIB, testMachine } from "../testing/machines.ts";
@@ -99,9 +99,9 @@ test("a virtio card gets vhost-net where the host has it, and the MTU of its bri
   assert.equal(devices(args).find(({ netdev }) => netdev === "tapa").host_mtu, 9000);
 });
 
-test("what a user writes becomes one argument or a value in JSON, and can add no option", () => {
+test("what a user writes becomes one argument or a value in JSON, and can add no option", async () => {
   const plain = argumentsOf({ kernel: "k", commandLine: "quiet" }, [disk]);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.string({ maxLength: 1024 }), fc.string(), (commandLine, path) => {
       fc.pre(/^[ -~]*$/.test(commandLine));
       const args = argumentsOf({ kernel: "k", commandLine }, [{ ...disk, path }]);
@@ -145,10 +145,10 @@ test("rejects an invalid machine spec with a remedy", () => {
   refused({ spec: { cpuModel: "host,x=y" } }, /no CPU model/);
 });
 
-test("no two guests share a unit, and a unit's name identifies its guest", () => {
+test("no two guests share a unit, and a unit's name identifies its guest", async () => {
   const label = fc.stringMatching(/^[a-z0-9]([a-z0-9-]{0,20}[a-z0-9])?$/);
   const key = fc.record({ namespace: label, name: label }, { noNullPrototype: true });
-  fc.assert(
+  await fc.assert(
     fc.property(key, key, (a, b) => {
       assert.deepEqual(guestOfUnit(unitOf(a)), a);
       assert.equal(unitOf(a) === unitOf(b), a.namespace === b.namespace && a.name === b.name);

@@ -36,7 +36,7 @@ const syncs = () => Number(readFileSync("/proc/spl/kstat/zfs/tank/txgs", "utf8")
 for (const setting of ["1", "0"]) {
   writeFileSync("/sys/module/zfs/parameters/zfs_dmu_offset_next_sync", setting);
   await holdMirrors(qmp, [disk], signal);
-  for (const from = await writes(); (await writes()) < from + BACKLOG; ) await clock.sleep(500, signal);
+  for (const from = await writes(); (await writes()) < from + BACKLOG;) await clock.sleep(500, signal);
   await qmp.run("blockdev-add", { driver: "null-co", "node-name": linkOf(disk.node), size: disk.size });
   const before = { writes: await writes(), syncs: syncs() };
   await mirrorToLink(qmp, disk.node, true);

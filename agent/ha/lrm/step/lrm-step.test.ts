@@ -246,10 +246,10 @@ const anyView: fc.Arbitrary<LrmView> = fc
 const history = fc.array(anyView, { minLength: 1, maxLength: 12, size: "max" });
 
 /** Runs the views one after the other and checks each step. */
-function always(
+async function always(
   check: (given: LrmView, before: LrmState, effects: readonly LrmEffect[], after: LrmState) => void,
-): void {
-  fc.assert(
+): Promise<void> {
+  await fc.assert(
     fc.property(history, (views) => {
       let state = initialLrmState();
       views.forEach((given, i) => {
@@ -262,8 +262,8 @@ function always(
   );
 }
 
-test("no start or move begins without Lease, quorum, fresh objects and an armed watchdog in the same view", () => {
-  always((given, before, effects, after) => {
+test("no start or move begins without Lease, quorum, fresh objects and an armed watchdog in the same view", async () => {
+  await always((given, before, effects, after) => {
     if (!effects.some((effect) => effect.type === "start" || effect.type === "move")) return;
     assert.equal(given.lease.holder, "self");
     assert.equal(given.lease.epoch, after.epoch ?? before.epoch);
@@ -272,8 +272,8 @@ test("no start or move begins without Lease, quorum, fresh objects and an armed 
   });
 });
 
-test("a step that begins work releases nothing, and begins one piece of work per guest", () => {
-  always((given, _before, effects) => {
+test("a step that begins work releases nothing, and begins one piece of work per guest", async () => {
+  await always((given, _before, effects) => {
     const begun = effects.flatMap((e) =>
       e.type === "start" || e.type === "stop" || e.type === "move" ? [e.guest] : [],
     );
@@ -287,8 +287,8 @@ test("a step that begins work releases nothing, and begins one piece of work per
   });
 });
 
-test("a lease found taken makes the watchdog expire while any guest may still run", () => {
-  always((given, before, effects) => {
+test("a lease found taken makes the watchdog expire while any guest may still run", async () => {
+  await always((given, before, effects) => {
     if (before.epoch === undefined || before.exited || !given.storeReadable || given.watchdog.expiring) return;
     const { holder, epoch } = given.lease;
     const taken = holder === "crm" || holder === "other" || epoch > before.epoch;
@@ -299,8 +299,8 @@ test("a lease found taken makes the watchdog expire while any guest may still ru
   });
 });
 
-test("the watchdog is closed only when no guest runs here, or they are frozen or suspended", () => {
-  always((given, _before, effects) => {
+test("the watchdog is closed only when no guest runs here, or they are frozen or suspended", async () => {
+  await always((given, _before, effects) => {
     if (!types(effects).includes("disarmWatchdog") || given.disarmed) return;
     const web = given.guests.web;
     const frozenRestart = web?.state === "Freeze" && given.shutdown?.kind === "agent-restart";
@@ -319,8 +319,8 @@ test("a disarm closes the watchdog while an unguarded guest runs, but not while 
   assert.equal(closes("Started"), false);
 });
 
-test("it never renews a lease in a partition that is not quorate", () => {
-  always((given, _before, effects) => {
+test("it never renews a lease in a partition that is not quorate", async () => {
+  await always((given, _before, effects) => {
     if (!given.quorate) assert.ok(!types(effects).some((type) => type === "renewLease" || type === "acquireLease"));
   });
 });
@@ -357,8 +357,8 @@ test("no operation starts until the objects are relisted after acquiring the Lea
   }
 });
 
-test("a missing or restored Lease neither stops nor starts a guest", () => {
-  fc.assert(
+test("a missing or restored Lease neither stops nor starts a guest", async () => {
+  await fc.assert(
     fc.property(history, fc.boolean(), (views, gone) => {
       let state: LrmState = active;
       for (const [i, given] of views.entries()) {
@@ -386,7 +386,7 @@ test("a stray guest is reported only once HA has assigned it to a node", () => {
   );
 });
 
-test("a boot that lost its Lease never reacquires it, starts nothing, and resets if a guest may run", () => {
+test("a boot that lost its Lease never reacquires it, starts nothing, and resets if a guest may run", async () => {
   const lost = { holder: "none", epoch: 6, taken: true, lost: true } as const;
   const found = step(initialLrmState(), view({ lease: lost, guests: {}, strays: ["web"] }));
   assert.deepEqual(
@@ -395,7 +395,7 @@ test("a boot that lost its Lease never reacquires it, starts nothing, and resets
   );
   const unarmed = view({ lease: lost, strays: ["web"], watchdog: { armed: false, expiring: false } });
   assert.ok(step(initialLrmState(), unarmed).events.some(({ kind }) => kind === "lease.lost-unarmed"));
-  always((given) => {
+  await always((given) => {
     const { effects } = step(active, { ...given, lease: lost });
     assert.ok(!types(effects).some((type) => ["start", "move", "acquireLease", "armWatchdog"].includes(type)));
   });
@@ -562,9 +562,9 @@ test("nothing is started on a host that goes down", () => {
   assert.ok(!all.includes("start"));
 });
 
-test("a host shutdown never starts a guest, and releases Lease and watchdog only when none runs", () => {
+test("a host shutdown never starts a guest, and releases Lease and watchdog only when none runs", async () => {
   const kinds = fc.constantFrom<"reboot" | "power-off">("reboot", "power-off");
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(anyView, { minLength: 1, maxLength: 30, size: "max" }), kinds, (views, kind) => {
       let state: LrmState = active;
       for (const [i, given] of views.entries()) {

@@ -57,8 +57,7 @@ export interface ResourceFact {
 }
 
 export type StartVerdict =
-  | { readonly allowed: true }
-  | { readonly allowed: false; readonly reason: string; readonly message: string };
+  { readonly allowed: true } | { readonly allowed: false; readonly reason: string; readonly message: string };
 
 /**
  * Decides whether the guest may start here: this agent holds its Lease, no other Lease lists the guest, and the binding

@@ -4,8 +4,7 @@ import type { Ledger } from "../../../ha/ledger/index.ts";
 
 /** Whether another node may list or change this node's copy of a guest. */
 export type Verdict =
-  | { readonly allowed: true }
-  | { readonly allowed: false; readonly reason: string; readonly message: string };
+  { readonly allowed: true } | { readonly allowed: false; readonly reason: string; readonly message: string };
 
 /** The content of a watch cache, and its age. */
 export interface CacheView<T> {

@@ -66,7 +66,7 @@ export function bare(connection: Connection, socket: SocketReader): Incoming {
         fail(connectionLost("the last data did not come"));
     }, ALIVE_EVERY_MS);
     const next = () => socket.next().catch((error: Error) => Promise.reject(failure ?? connectionLost(error.message)));
-    for (let bytes = 0, dueMs = 0; ; ) {
+    for (let bytes = 0, dueMs = 0; ;) {
       waitsSinceMs = stopwatch.elapsedMs();
       const piece = await withinStall("reading the volume on the source", next());
       waitsSinceMs = Number.POSITIVE_INFINITY;

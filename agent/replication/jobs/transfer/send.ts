@@ -158,7 +158,7 @@ async function* blocksOf(output: SocketReader | undefined, mostBytes: () => numb
   while (output !== undefined) {
     const piece = await withinStall("reading the volume", output.next());
     if (piece === undefined) return;
-    for (let at = 0; at < piece.length; ) {
+    for (let at = 0; at < piece.length;) {
       const block = piece.subarray(at, at + mostBytes());
       at += block.length;
       yield block;

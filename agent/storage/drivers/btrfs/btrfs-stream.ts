@@ -43,7 +43,7 @@ export class StreamCheck {
    * @throws QuorateError StreamRefused
    */
   take(piece: Buffer): void {
-    for (let at = 0; at < piece.length || this.#next.bytes === 0; ) {
+    for (let at = 0; at < piece.length || this.#next.bytes === 0;) {
       const { bytes, read } = this.#next;
       const end = Math.min(at + bytes, piece.length);
       const part = read && piece.subarray(at, end);

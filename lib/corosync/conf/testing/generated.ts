@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { type Entry, type Section, writeConf } from "../index.ts";
 
 /** Names that corosync knows, names that it does not know, and odd ones. */
@@ -101,7 +101,7 @@ const layout = fc.constantFrom<(line: string) => string>(
 export const someTexts: fc.Arbitrary<string> = fc
   .tuple(
     someEntries.map(writeConf),
-    fc.infiniteStream(layout),
+    fc.iterator(layout, { minLength: Number.POSITIVE_INFINITY }),
     fc.option(fc.tuple(fc.nat(40), strayLine), { freq: 3 }),
     fc.boolean(),
   )
@@ -109,7 +109,7 @@ export const someTexts: fc.Arbitrary<string> = fc
     const lines = text
       .split("\n")
       .slice(0, -1)
-      .map((line) => layouts.next().value(line));
+      .map((line) => layouts.next().value?.(line));
     if (stray !== null) lines.splice(stray[0], 0, stray[1]);
     return `${lines.join("\n")}${isComplete ? "\n" : ""}`;
   });

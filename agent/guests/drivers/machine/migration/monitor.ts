@@ -66,7 +66,7 @@ export class MigrationMonitor implements Disposable {
   }
 
   async until(holds: () => Promise<boolean>, signal: AbortSignal): Promise<void> {
-    for (const began = this.#clock.elapsedMs(); ; ) {
+    for (const began = this.#clock.elapsedMs(); ;) {
       signal.throwIfAborted();
       const woken = new AbortController();
       this.#woken = woken;

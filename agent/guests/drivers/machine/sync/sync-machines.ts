@@ -50,8 +50,7 @@ interface Join {
 }
 
 type Health =
-  | (LinkProblem & { readonly hasEnded?: true })
-  | { readonly state: "Joining" | "Joined"; readonly warning?: string };
+  (LinkProblem & { readonly hasEnded?: true }) | { readonly state: "Joining" | "Joined"; readonly warning?: string };
 
 /** Drives QEMU for synchronous replication. The caller decides when a machine may run without its copy. */
 export class SyncMachines {
