@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
-import { globSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { globSync, mkdtempDisposableSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
@@ -61,6 +61,15 @@ test("the bundle authenticates by exec plugin and by token, without the clients 
     server.close();
     rmSync(folder, { recursive: true, force: true });
   }
+});
+
+test("each chunk of the bundle loads", async () => {
+  using folder = mkdtempDisposableSync(join(tmpdir(), "quorate-bundle-"));
+  await bundleProgram(folder.path);
+  const chunks = globSync(join(folder.path, "lib/*-*.mjs"));
+  assert.ok(chunks.length > 10);
+  const program = "for (const chunk of process.argv.slice(1)) await import(chunk);";
+  await promisify(execFile)(process.execPath, ["--input-type=module", "--eval", program, ...chunks]);
 });
 
 test("no part loads a package by itself: in the bundle its names may be one level deeper than in a checkout", () => {

@@ -35,7 +35,7 @@ export async function bundleProgram(
     banner: {
       js: 'import { createRequire as __createRequire } from "node:module"; const require = __createRequire(import.meta.url);',
     },
-    plugins: [checkoutParts, kubeconfigAlone, webPage],
+    plugins: [checkoutParts, kubeconfigAlone, polyfillFirst, webPage],
     logLevel: "silent",
   });
   copyKoffi(join(folder, "node_modules"));
@@ -74,6 +74,16 @@ const kubeconfigAlone: Plugin = {
       contents: ["Agent", "ProxyAgent", "ServerConfiguration", "createConfiguration"]
         .map((name) => `export function ${name}() { throw new Error("${name} is not in the bundle of Quorate"); }`)
         .join("\n"),
+    }));
+  },
+};
+
+/** Makes tsyringe, which @peculiar/x509 uses, load its polyfill: chunks do not keep the order of imports. */
+const polyfillFirst: Plugin = {
+  name: "polyfill-first",
+  setup({ onLoad }) {
+    onLoad({ filter: /\/tsyringe\/dist\/cjs\/index\.js$/ }, ({ path }) => ({
+      contents: `"use strict"; require("reflect-metadata"); ${readFileSync(path, "utf8")}`,
     }));
   },
 };
