@@ -17,6 +17,7 @@ interface Entries {
   context: { cluster?: string; user?: string; namespace?: string };
   user: {
     tokenFile?: string;
+    "auth-provider"?: { name?: string; config?: { "access-token"?: string } };
     exec?: { command?: string };
     "as-uid"?: string;
     "as-groups"?: string[];
@@ -117,11 +118,16 @@ export function selectContext(files: readonly string[], wanted: string | undefin
   const user = merged.user.get(context.user ?? "") ?? {};
   const { tokenFile } = user;
   const fromFile = tokenFile && { token: undefined, "auth-provider": { name: "tokenFile", config: { tokenFile } } };
+  // Neither kubectl nor @kubernetes/client-node has these providers, so only a stored token works.
+  const { name: provider = "", config: stored } = user["auth-provider"] ?? {};
+  const ofCloud = ["azure", "gcp"].includes(provider) ? { token: stored?.["access-token"] } : undefined;
+  if (ofCloud && !ofCloud.token)
+    throw invalid(`has no token for the auth-provider ${provider} of context "${name}": use the cloud's exec plugin`);
   const config = new KubeConfig();
   config.loadFromString(
     JSON.stringify({
       clusters: [{ name, cluster }],
-      users: [{ name, user: { ...user, ...fromFile } }],
+      users: [{ name, user: { ...user, ...ofCloud, ...fromFile } }],
       contexts: [{ name, context: { cluster: name, user: name, namespace: context.namespace } }],
       "current-context": name,
     }),

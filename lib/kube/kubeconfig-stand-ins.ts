@@ -3,7 +3,7 @@
 /** The path of client-node's kubeconfig module within node_modules. */
 export const CONFIG_MODULE = "/@kubernetes/client-node/dist/config.js";
 const LEFT_OUT = ["undici", "socks", "./gen/index.js"];
-const ON_DEMAND = ["socks-proxy-agent", "./azure_auth.js", "./gcp_auth.js", "./oidc_auth.js"];
+const ON_DEMAND = ["socks-proxy-agent", "./oidc_auth.js"];
 
 /** The stub file to load when @kubernetes/client-node imports `specifier`; undefined to load the real module. */
 export function standInFor(specifier: string, importer: string): string | undefined {
@@ -36,22 +36,16 @@ export function SocksProxyAgent(...args: unknown[]): unknown {
   return new (load("socks-proxy-agent").SocksProxyAgent)(...args);
 }
 
-/** An authenticator class that loads the real one only if a kubeconfig uses this `auth-provider`. */
-function onDemand(provider: string, className: string) {
-  return class {
-    #real: { applyAuthentication(...args: unknown[]): Promise<void> } | undefined;
+/** Loads the real authenticator only if a kubeconfig uses the `auth-provider` oidc. */
+export class OpenIDConnectAuth {
+  #real: { applyAuthentication(...args: unknown[]): Promise<void> } | undefined;
 
-    isAuthProvider(user: { authProvider?: { name?: string } }): boolean {
-      return user.authProvider?.name === provider;
-    }
+  isAuthProvider(user: { authProvider?: { name?: string } }): boolean {
+    return user.authProvider?.name === "oidc";
+  }
 
-    async applyAuthentication(...args: unknown[]): Promise<void> {
-      this.#real ??= new (load(`./${provider}_auth.js`)[className])();
-      await this.#real?.applyAuthentication(...args);
-    }
-  };
+  async applyAuthentication(...args: unknown[]): Promise<void> {
+    this.#real ??= new (load("./oidc_auth.js").OpenIDConnectAuth)();
+    await this.#real?.applyAuthentication(...args);
+  }
 }
-
-export const AzureAuth = onDemand("azure", "AzureAuth");
-export const GoogleCloudPlatformAuth = onDemand("gcp", "GoogleCloudPlatformAuth");
-export const OpenIDConnectAuth = onDemand("oidc", "OpenIDConnectAuth");

@@ -3,29 +3,36 @@ import { mkdtempDisposableSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { KubeConfig } from "./kubeconfig.ts";
 import { selectContext } from "./kubeconfig-files.ts";
 
 async function optionsFor(user, cluster = {}) {
-  const config = new KubeConfig();
-  config.loadFromClusterAndUser({ name: "c", server: "https://api.invalid", ...cluster }, { name: "u", ...user });
+  using folder = mkdtempDisposableSync(join(tmpdir(), "quorate-kubeconfig-"));
+  const file = join(folder.path, "config");
+  const document = {
+    clusters: [{ name: "c", cluster: { server: "https://api.invalid", ...cluster } }],
+    users: [{ name: "u", user }],
+    contexts: [{ name: "x", context: { cluster: "c", user: "u" } }],
+  };
+  writeFileSync(file, JSON.stringify(document));
+  const { config } = selectContext([file], "x");
   const options = {};
   await config.applyToHTTPSOptions(options);
   return options;
 }
 
-test("the authenticators that are loaded on demand sign in", async () => {
+test("auth-providers sign in with their stored token", async () => {
   const claims = Buffer.from(JSON.stringify({ exp: 2 ** 33 })).toString("base64url");
   const token = `${claims}.${claims}.signature`;
   const config = { "access-token": token, "id-token": token, expiry: "2999-01-01T00:00:00Z" };
   for (const name of ["azure", "gcp", "oidc"]) {
-    const { headers } = await optionsFor({ authProvider: { name, config } });
+    const { headers } = await optionsFor({ "auth-provider": { name, config } });
     assert.equal(headers.Authorization, `Bearer ${token}`, name);
   }
+  await assert.rejects(optionsFor({ "auth-provider": { name: "gcp" } }), /no token .* gcp .*exec plugin/);
 });
 
 test("a SOCKS proxy gets its agent", async () => {
-  const { agent } = await optionsFor({}, { proxyUrl: "socks5://proxy.invalid:1080" });
+  const { agent } = await optionsFor({}, { "proxy-url": "socks5://proxy.invalid:1080" });
   assert.deepEqual([agent.proxy.host, agent.proxy.type], ["proxy.invalid", 5]);
 });
 
