@@ -4,6 +4,7 @@ import {
   BACKUP_STORES,
   BACKUPS,
   cloneSpec,
+  definitionOf,
   FAILOVER_TESTS,
   GUEST_SNAPSHOTS,
   GUESTS,
@@ -150,16 +151,15 @@ export async function declareStore(admin: KubeApi): Promise<void> {
 
 /** Creates a Guest from a GuestSnapshot, as `kubectl quorate clone` does. Skips guests that are systemd services. */
 function clone(op: Op, world: Stage): void {
-  const { metadata, status } = named(op, world, GUEST_SNAPSHOTS, (each) => each.status?.definition !== undefined) ?? {};
-  if (metadata === undefined || status?.definition === undefined || status.nodeName === undefined) return;
-  const spec = cloneSpec(status.definition as object as Parameters<typeof cloneSpec>[0], {
-    snapshotName: metadata.name,
-  });
+  const snapshot = named(op, world, GUEST_SNAPSHOTS, (each) => each.status?.definition !== undefined);
+  const definition = snapshot && definitionOf(snapshot);
+  if (definition === undefined || snapshot?.status?.nodeName === undefined) return;
+  const spec = cloneSpec(definition, { snapshotName: snapshot.metadata.name });
   const [name, vmid] = [String(op.as), vmidOf(String(op.as))];
   if (spec === undefined) return;
   create(world, GUESTS, {
     metadata: { namespace: NAMESPACE, name },
-    spec: { ...spec, ...(vmid && { vmid }), initialNodeName: status.nodeName },
+    spec: { ...spec, ...(vmid && { vmid }), initialNodeName: snapshot.status.nodeName },
   });
 }
 
