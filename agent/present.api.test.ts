@@ -6,7 +6,12 @@ import { BEAT_ANNOTATION, GUESTS, GUESTS_ANNOTATION, type Guest, HA_RESOURCES } 
 import { createNamespaces } from "../crds/testing/index.ts";
 import { systemClock } from "../lib/clock.ts";
 import { createLease, KubeClient, LEASES, releaseLease, takeLease } from "../lib/kube/index.ts";
-import { type ControlPlane, startControlPlane, whyNoControlPlane } from "../lib/kube/testing/control-plane/index.ts";
+import {
+  type ControlPlane,
+  kindsEstablished,
+  startControlPlane,
+  whyNoControlPlane,
+} from "../lib/kube/testing/control-plane/index.ts";
 import { timePasses, until } from "../lib/kube/testing/until.ts";
 import { GuestWatch } from "./guests/drivers/guest-watch.ts";
 import { GuestRecords, type Guests } from "./guests/drivers/index.ts";
@@ -27,7 +32,7 @@ describe("a start on a real API server", { skip }, () => {
   before(async () => {
     controlPlane = await startControlPlane();
     await controlPlane.kubectl(["apply", "--server-side", "-f", crds]);
-    await controlPlane.kubectl(["wait", "--for=condition=Established", "crd", "--all", "--timeout=120s"]);
+    await kindsEstablished(controlPlane);
     await controlPlane.kubectl(["apply", "-f", join(crds, "admission", "lease-epoch.yaml")]);
     await createNamespaces(controlPlane, [namespace]);
     client = KubeClient.fromKubeconfig(controlPlane.kubeconfig);

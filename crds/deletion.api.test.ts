@@ -1,7 +1,12 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
-import { type ControlPlane, startControlPlane, whyNoControlPlane } from "../lib/kube/testing/control-plane/index.ts";
+import {
+  type ControlPlane,
+  kindsEstablished,
+  startControlPlane,
+  whyNoControlPlane,
+} from "../lib/kube/testing/control-plane/index.ts";
 import { until } from "../lib/kube/testing/until.ts";
 import { complaint, createNamespaces } from "./testing/index.ts";
 
@@ -37,7 +42,7 @@ describe("deletion protection", { skip }, () => {
   before(async () => {
     controlPlane = await startControlPlane({ cluster: true });
     await run(["apply", "--server-side", "-f", import.meta.dirname]);
-    await run(["wait", "--for=condition=Established", "crd", "--all", "--timeout=120s"]);
+    await kindsEstablished(controlPlane);
     const namespaces = ["lab", "disarmed", "fresh", "ends"];
     await createNamespaces(controlPlane, namespaces);
     await run(["apply", "-f", "-"], {

@@ -10,7 +10,12 @@ import { crdManifests } from "../../crds/manifests.ts";
 import { asPodOn } from "../../crds/testing/index.ts";
 import { ensureBinaries, SHORT_LIVED_GO, whyNotAvailable } from "../../e2e/tools/index.ts";
 import { serveHealth } from "../../lib/kube/index.ts";
-import { type ControlPlane, startControlPlane, whyNoControlPlane } from "../../lib/kube/testing/control-plane/index.ts";
+import {
+  type ControlPlane,
+  kindsEstablished,
+  startControlPlane,
+  whyNoControlPlane,
+} from "../../lib/kube/testing/control-plane/index.ts";
 import { until } from "../../lib/kube/testing/until.ts";
 import { LONG } from "../../lib/testing/long.ts";
 import manifest from "../../package.json" with { type: "json" };
@@ -210,13 +215,7 @@ describe("the chart with helm", { skip }, () => {
       await install(...EVERYTHING),
       new RegExp(`Quorate ${manifest.version} is installed in namespace quorate-system`),
     );
-    await kubectl(
-      "wait",
-      "--for=condition=Established",
-      "crd",
-      "--selector=app.kubernetes.io/name=quorate",
-      "--timeout=120s",
-    );
+    await kindsEstablished(controlPlane);
     await controlPlane.kubectl(["apply", "-f", "-"], { input: EXAMPLE });
     assert.match(await kubectl("get", "quorate", "--namespace=default"), /cluster\.quorate\.dev\/lab/);
     const policies = "jsonpath={.items[*].metadata.annotations.helm\\.sh/resource-policy}";

@@ -7,7 +7,7 @@ import { test } from "node:test";
 import { execa } from "execa";
 import { dump, load } from "js-yaml";
 import { serverBinary } from "../../e2e/tools/index.ts";
-import { startControlPlane, whyNoControlPlane } from "../../lib/kube/testing/control-plane/index.ts";
+import { kindsEstablished, startControlPlane, whyNoControlPlane } from "../../lib/kube/testing/control-plane/index.ts";
 
 const skip = whyNoControlPlane() ?? false;
 const CHART = import.meta.dirname;
@@ -48,7 +48,7 @@ test("Helm 3.14 installs, upgrades and rolls back the chart on Kubernetes 1.33",
   assert.match(JSON.parse(await get("--raw=/version")).gitVersion, /^v1\.33\./);
 
   await helm("install", "quorate", CHART, IMAGE, "--create-namespace");
-  await plane.kubectl(["wait", "--for=condition=Established", "crd", "--all", "--timeout=120s"]);
+  await kindsEstablished(plane);
   await plane.kubectl(["apply", "-f", "-"], { input: CLUSTER });
   const installed = await state();
 

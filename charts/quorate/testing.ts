@@ -4,7 +4,7 @@ import { promisify } from "node:util";
 import { loadAll } from "js-yaml";
 import { ensureBinaries, SHORT_LIVED_GO } from "../../e2e/tools/index.ts";
 import { KubeClient } from "../../lib/kube/index.ts";
-import { borrowControlPlane, type ControlPlane } from "../../lib/kube/testing/control-plane/index.ts";
+import { borrowControlPlane, type ControlPlane, kindsEstablished } from "../../lib/kube/testing/control-plane/index.ts";
 import { until } from "../../lib/kube/testing/until.ts";
 
 /** The namespace in which tests install the chart. */
@@ -35,7 +35,7 @@ function applyRoles(controlPlane: ControlPlane): Promise<void> {
 /** Installs the chart's CRDs, roles, service accounts and admission policies, and waits until they are enforced. */
 export async function applyAccess(controlPlane: ControlPlane): Promise<void> {
   await applyFromChart(controlPlane, ["CustomResourceDefinition"]);
-  await controlPlane.kubectl(["wait", "--for=condition=Established", "crd", "--all", "--timeout=120s"]);
+  await kindsEstablished(controlPlane);
   const policies = ["ValidatingAdmissionPolicy", "ValidatingAdmissionPolicyBinding"];
   await applyFromChart(controlPlane, [...ROLES, ...policies, "ServiceAccount"]);
   await untilPoliciesAreEnforced(controlPlane);

@@ -13,7 +13,12 @@ import {
 } from "../../crds/index.ts";
 import { systemClock } from "../../lib/clock.ts";
 import { CONFIG_MAPS, KubeClient, NAMESPACES, SECRETS } from "../../lib/kube/index.ts";
-import { type ControlPlane, startControlPlane, whyNoControlPlane } from "../../lib/kube/testing/control-plane/index.ts";
+import {
+  type ControlPlane,
+  kindsEstablished,
+  startControlPlane,
+  whyNoControlPlane,
+} from "../../lib/kube/testing/control-plane/index.ts";
 import { processLog } from "../../lib/log.ts";
 import { guestsController } from "../guests/index.ts";
 import { replicationController } from "../replication/index.ts";
@@ -84,7 +89,7 @@ describe("a cluster whose objects are deleted and applied again", { skip }, () =
     client = KubeClient.fromKubeconfig(controlPlane.kubeconfig);
     const manifests = new URL("../../crds", import.meta.url).pathname;
     await controlPlane.kubectl(["apply", "--server-side", "-f", manifests]);
-    await controlPlane.kubectl(["wait", "--for=condition=Established", "crd", "--all", "--timeout=120s"]);
+    await kindsEstablished(controlPlane);
     await controlPlane.kubectl(["create", "namespace", namespace]);
     const controllers = await controllersClient(controlPlane);
     const log = Object.assign(processLog("test"), { level: "silent" });

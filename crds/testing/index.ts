@@ -5,7 +5,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { load } from "js-yaml";
 import { QuorateError } from "../../lib/errors.ts";
-import { borrowControlPlane, type ControlPlane } from "../../lib/kube/testing/control-plane/index.ts";
+import { borrowControlPlane, type ControlPlane, kindsEstablished } from "../../lib/kube/testing/control-plane/index.ts";
 import { API_VERSION } from "../index.ts";
 import { crdManifests } from "../manifests.ts";
 import type { Manifest, Row } from "../testdata/table.ts";
@@ -16,7 +16,7 @@ let plurals: ReadonlyMap<string, string> | undefined;
 export function startApi(): Promise<ControlPlane> {
   return borrowControlPlane("kinds", async (controlPlane) => {
     await controlPlane.kubectl(["apply", "--server-side", "-f", join(import.meta.dirname, "..")]);
-    await controlPlane.kubectl(["wait", "--for=condition=Established", "crd", "--all", "--timeout=120s"]);
+    await kindsEstablished(controlPlane);
   });
 }
 

@@ -6,7 +6,7 @@ import { CLUSTERS } from "../../crds/index.ts";
 import { systemClock } from "../../lib/clock.ts";
 import { QuorateError } from "../../lib/errors.ts";
 import { KubeClient } from "../../lib/kube/index.ts";
-import { type ControlPlane, startControlPlane } from "../../lib/kube/testing/control-plane/index.ts";
+import { type ControlPlane, kindsEstablished, startControlPlane } from "../../lib/kube/testing/control-plane/index.ts";
 import { BenchChild } from "./child.ts";
 import type { AgentsProgress, Losses } from "./many-clusters-agents.ts";
 import type { OwnUse } from "./many-clusters-controllers.ts";
@@ -97,7 +97,7 @@ export async function manyClusters(options: ManyClustersOptions): Promise<void> 
 export async function installApi(controlPlane: ControlPlane): Promise<void> {
   const manifests = new URL("../../crds", import.meta.url).pathname;
   await controlPlane.kubectl(["apply", "--server-side", "-f", manifests]);
-  await controlPlane.kubectl(["wait", "--for=condition=Established", "crd", "--all", "--timeout=60s"]);
+  await kindsEstablished(controlPlane);
   await controlPlane.kubectl(["create", "namespace", "quorate-system"]);
 }
 

@@ -7,7 +7,12 @@ import { after, before, describe, it } from "node:test";
 import { execa } from "execa";
 import { loadAll } from "js-yaml";
 import { FORMER_NAMES } from "../../crds/index.ts";
-import { type ControlPlane, startControlPlane, whyNoControlPlane } from "../../lib/kube/testing/control-plane/index.ts";
+import {
+  type ControlPlane,
+  kindsEstablished,
+  startControlPlane,
+  whyNoControlPlane,
+} from "../../lib/kube/testing/control-plane/index.ts";
 import { until } from "../../lib/kube/testing/until.ts";
 import { LONG } from "../../lib/testing/long.ts";
 import { editsOf } from "../../plugin/upgrade/names.ts";
@@ -67,7 +72,7 @@ describe("objects of earlier releases", { skip: whyNoControlPlane() ?? false, ti
     chart = await renderChart("v1beta1", "v1");
     api = await startControlPlane();
     await applyKinds(api, openDefinitions(chart), /./);
-    await kubectl("wait --for=condition=Established crd --all --timeout=100s");
+    await kindsEstablished(api);
     for (const [namespace, { commit, site }] of Object.entries(RESTORED))
       await restore(api, namespace, recoveredAt(commit, site));
     await restore(api, "lab", fixtureOf(FIRST).recovered);

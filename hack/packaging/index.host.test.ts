@@ -11,7 +11,12 @@ import { after, before, describe, it } from "node:test";
 import { execa } from "execa";
 import { load } from "js-yaml";
 import { ensureBinaries, RESTIC_VERSION } from "../../e2e/tools/index.ts";
-import { type ControlPlane, startControlPlane, whyNoControlPlane } from "../../lib/kube/testing/control-plane/index.ts";
+import {
+  type ControlPlane,
+  kindsEstablished,
+  startControlPlane,
+  whyNoControlPlane,
+} from "../../lib/kube/testing/control-plane/index.ts";
 import { digestOf, imageConfig, programVersion } from "../image/index.ts";
 import { writeRelease } from "./index.ts";
 
@@ -47,7 +52,7 @@ describe("the files of a release", { skip: whyNoControlPlane() ?? false, timeout
       "--kubeconfig",
       plane.kubeconfig,
     );
-    await plane.kubectl(["wait", "--for=condition=Established", "crd", "--all", "--timeout=120s"]);
+    await kindsEstablished(plane);
     await plane.kubectl(["create", "namespace", "page"]);
     const cluster = readFileSync(join(repository, "examples/cluster.yaml"), "utf8");
     await plane.kubectl(["create", "-f", "-"], { input: cluster.replace("namespace: lab", "namespace: page") });

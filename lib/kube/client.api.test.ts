@@ -10,7 +10,12 @@ import { ConflictError, ForbiddenError, InvalidError } from "./api-errors.ts";
 import { KubeClient } from "./client.ts";
 import { CERTIFICATE_SIGNING_REQUESTS, CONFIG_MAPS, NAMESPACES, SECRETS } from "./core-types.ts";
 import type { KubeObject, ResourceType } from "./resource.ts";
-import { type ControlPlane, startControlPlane, whyNoControlPlane } from "./testing/control-plane/index.ts";
+import {
+  type ControlPlane,
+  kindsEstablished,
+  startControlPlane,
+  whyNoControlPlane,
+} from "./testing/control-plane/index.ts";
 import { ManualClock } from "./testing/manual-clock.ts";
 
 interface Widget extends KubeObject {
@@ -79,7 +84,7 @@ describe("the client against a real API server", { skip: whyNoControlPlane() ?? 
     controlPlane = await startControlPlane();
     client = KubeClient.fromKubeconfig(controlPlane.kubeconfig);
     await controlPlane.kubectl(["apply", "-f", "-"], { input: JSON.stringify(WIDGET_CRD) });
-    await controlPlane.kubectl(["wait", "--for=condition=Established", "crd/widgets.test.quorate.dev"]);
+    await kindsEstablished(controlPlane);
   });
   after(() => controlPlane?.stop());
   beforeEach(async () => {

@@ -4,7 +4,12 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { execa } from "execa";
-import { type ControlPlane, startControlPlane, whyNoControlPlane } from "../../lib/kube/testing/control-plane/index.ts";
+import {
+  type ControlPlane,
+  kindsEstablished,
+  startControlPlane,
+  whyNoControlPlane,
+} from "../../lib/kube/testing/control-plane/index.ts";
 
 const repository = join(import.meta.dirname, "../..");
 
@@ -16,7 +21,7 @@ describe("kubectl quorate host-config", { skip: whyNoControlPlane() ?? false, ti
     folder = mkdtempSync(join(tmpdir(), "quorate-host-config-"));
     plane = await startControlPlane({ cluster: true });
     await plane.kubectl(["apply", "--server-side", "-f", join(repository, "crds/clusternode.yaml")]);
-    await plane.kubectl(["wait", "--for=condition=Established", "crd", "--all", "--timeout=120s"]);
+    await kindsEstablished(plane);
   });
   after(async () => {
     await plane?.stop();

@@ -1,5 +1,6 @@
 /** Runs a real etcd and kube-apiserver for tests. Each is recorded on disk, so that leftovers can be cleaned up. */
 export { type ControlPlane, LocalControlPlane } from "./control-plane.ts";
+export { kindsEstablished } from "./established.ts";
 export { createAuthority } from "./pki.ts";
 export { borrowControlPlane, openPool } from "./pool.ts";
 export { listRecords, removeControlPlane } from "./record.ts";
