@@ -1,5 +1,5 @@
-import stringWidth from "string-width";
 import type { Style } from "./palette.ts";
+import { stringWidth } from "./string-width.cjs";
 
 /** A table cell. Its colour is separate from its text, so that ANSI escape codes do not count towards its width. */
 export type Cell = string | { readonly text: string; readonly paint: (text: string) => string };
