@@ -68,7 +68,9 @@ test("every optional field of a spec says its default", () => {
 test("a default that the schema fills in is the one that the description names", () => {
   const differ = offences((path, schema) => {
     if (schema.default === undefined || typeof schema.default === "object" || !path.includes(".spec")) return false;
-    return !new RegExp(`[Dd]efault:? ${escaped(String(schema.default))}([.,:]|$| )`).test(schema.description ?? "");
+    return !new RegExp(`[Dd]efault:? ${RegExp.escape(String(schema.default))}([.,:]|$| )`).test(
+      schema.description ?? "",
+    );
   });
   assert.deepEqual(differ, []);
 });
@@ -179,8 +181,4 @@ function byKind(a: unknown, b: unknown): number {
 /** Alternatives of which exactly one is given have no default. */
 function isOneOf(path: string, name: string): boolean {
   return path.startsWith("Cluster.spec.storages") && ["dataset", "path"].includes(name);
-}
-
-function escaped(literal: string): string {
-  return literal.replace(/[.*+?^${}()|[\]\\/]/g, "\\$&");
 }

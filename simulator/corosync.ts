@@ -185,9 +185,7 @@ export class Corosync {
   }
 
   #daemon(host: string): Daemon {
-    const known = this.#daemons.get(host) ?? { loaded: undefined, frozen: false, frozenAt: 0, membership: NONE };
-    this.#daemons.set(host, known);
-    return known;
+    return this.#daemons.getOrInsert(host, { loaded: undefined, frozen: false, frozenAt: 0, membership: NONE });
   }
 
   #running(): string[] {

@@ -62,8 +62,7 @@ export class Guests {
   }
 
   setRunning(id: string, node: string, running: boolean): void {
-    const ids = this.#running.get(node) ?? new Map<string, number>();
-    this.#running.set(node, ids);
+    const ids = this.#running.getOrInsert(node, new Map<string, number>());
     if (running === ids.has(id)) return;
     this.#hanging.delete(`${id}@${node}`);
     if (running) ids.set(id, this.#now());

@@ -65,15 +65,11 @@ export class SharedObjects {
   }
 
   lease(node: string): Lease {
-    const lease = this.leases.get(node) ?? { holder: "none", boot: 0, epoch: 0, renewedAt: Number.NEGATIVE_INFINITY };
-    this.leases.set(node, lease);
-    return lease;
+    return this.leases.getOrInsert(node, { holder: "none", boot: 0, epoch: 0, renewedAt: Number.NEGATIVE_INFINITY });
   }
 
   agent(node: string): AgentStatus {
-    const status = this.agents.get(node) ?? { results: new Map() };
-    this.agents.set(node, status);
-    return status;
+    return this.agents.getOrInsert(node, { results: new Map() });
   }
 
   /** Stores the CRM's state for one guest. Undefined removes it. */

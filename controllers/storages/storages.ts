@@ -51,8 +51,7 @@ function usersOf(guests: readonly Guest[]): Map<string, string[]> {
   const users = new Map<string, string[]>();
   for (const guest of guests.toSorted(byAge)) {
     for (const storage of storagesOf(guest)) {
-      const names = users.get(storage) ?? [];
-      users.set(storage, names);
+      const names = users.getOrInsert(storage, []);
       if (names.length < NAMED_GUESTS) names.push(guest.metadata.name);
     }
   }

@@ -418,8 +418,7 @@ export class MemoryApi {
     const kind = this.#store.kind(type);
     const place = Number(how.resourceVersion);
     const isGone = place < kind.forgotten;
-    const watches = this.#watches.get(type.plural) ?? new Set();
-    this.#watches.set(type.plural, watches);
+    const watches = this.#watches.getOrInsert(type.plural, new Set());
     const onBytes = () => {
       heard();
       how.onBytes?.();

@@ -34,8 +34,7 @@ export class RoundTrips {
   microseconds(local: string, remote: string): number | undefined {
     if (isIP(local) === 0 || isIP(local) !== isIP(remote)) return undefined;
     const key = `${local} ${remote}`;
-    const path = this.#paths.get(key) ?? { echo: undefined, pingedAt: Number.NEGATIVE_INFINITY, samples: [] };
-    this.#paths.set(key, path);
+    const path = this.#paths.getOrInsert(key, { echo: undefined, pingedAt: Number.NEGATIVE_INFINITY, samples: [] });
     if (this.#clock.elapsedMs() - path.pingedAt >= PING_EVERY_MS) {
       path.pingedAt = this.#clock.elapsedMs();
       try {

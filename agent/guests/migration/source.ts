@@ -110,8 +110,7 @@ export class Source {
     const { move, guestUid } = mark;
     return this.#mutex.run(move.guest, async () => {
       if (marks.get(move.guest) !== mark) return;
-      const attempt = this.#attempts.get(move.guest) ?? { move, guestUid, phase: "Preparing", figures: {} };
-      this.#attempts.set(move.guest, attempt);
+      const attempt = this.#attempts.getOrInsert(move.guest, { move, guestUid, phase: "Preparing", figures: {} });
       if (attempt.transfer === undefined)
         return mark.phase === "HandedOver" ? this.#handOver(mark, attempt) : this.#resumeHere(mark);
       // Abort the transfer if the Guest was deleted or recreated: the CRM could not record its move to the target.

@@ -47,8 +47,7 @@ export class Pools {
     const state = reports().find((report) => report.name === name)?.state;
     if (state === "Missing" || state === "Suspended")
       return { shown: { name, problem: `it is ${state.toLowerCase()}` }, dueMs: 0 };
-    const measurement = this.#measurements.get(name) ?? { shown: { name }, dueMs: -Infinity };
-    this.#measurements.set(name, measurement);
+    const measurement = this.#measurements.getOrInsert(name, { shown: { name }, dueMs: -Infinity });
     if (clock.elapsedMs() < measurement.dueMs) return measurement;
     const measure = async () => {
       try {

@@ -257,8 +257,7 @@ function compilePairs(rules: readonly Rule[]): Map<string, readonly string[]> {
   const others = new Map<string, Set<string>>();
   for (const rule of rules) {
     for (const guest of rule.guests) {
-      const set = others.get(guest) ?? new Set<string>();
-      others.set(guest, set);
+      const set = others.getOrInsert(guest, new Set<string>());
       for (const other of rule.guests) if (other !== guest) set.add(other);
     }
   }

@@ -31,8 +31,7 @@ export function* zfsChanges(): ChangeParser {
       if (isDisk) addRange(written, long(24), long(32));
       yield -long(32);
     } else if (kind === FREE) {
-      const ranges = freed.get(object) ?? [];
-      freed.set(object, ranges);
+      const ranges = freed.getOrInsert(object, []);
       addRange(ranges, long(16), long(24));
     } else if (kind === SPILL) yield -long(16);
     else if (kind === END) return { written, freed: [...freed].flatMap(([of, all]) => (noDisks.has(of) ? [] : all)) };
