@@ -47,3 +47,12 @@ test("guests leave such a node after a moment, also stopped ones, and forget it 
     assert.equal(later.guests.web?.home, undefined);
   }
 });
+
+test("a guest that no other node can take recovers on its leaving node, unless a rule keeps it apart", () => {
+  const unfitNodes = ["n2", "n3"];
+  const guests = { web: guest("n1", { running: false, unfitNodes }), db: guest("n1", { unfitNodes }) };
+  const state = initialCrmState({ web: record("n1", { state: "Recovery" }), db: record("n1") }, online, 0);
+  const after = (rules) => step(state, view({ nodes: { n1: leaving, n2: node(), n3: node() }, guests, rules }), 10_000);
+  assert.equal(after([]).guests.web?.state, "Started");
+  assert.equal(after([{ id: "r", kind: "keep-apart", guests: ["web", "db"] }]).guests.web?.state, "Recovery");
+});

@@ -6,6 +6,7 @@ import { haEvent } from "./events.ts";
 import type { Case } from "./guest-case.ts";
 import { waitsForTarget } from "./live-move.ts";
 import { forwardNewerCopy, move } from "./moves.ts";
+import { keepApart } from "./partners.ts";
 import { isAllowed, place } from "./placement.ts";
 import type { CrmEffect, DecidedState, HaEvent } from "./types.ts";
 import { canGuard, isLost, isOnline, type World } from "./world.ts";
@@ -102,7 +103,7 @@ function leavingOwnNode({ id, record: { node } }: Case, world: World): string | 
   const { leaving, agentAlive } = named(world.view.nodes, node) ?? {};
   const isBack = world.nodes.get(node)?.state === "Online" && agentAlive && !isLost(world, node);
   const isUsable = isAllowed(id, node, world) && canGuard(world, node) && hasNewest(id, node, world);
-  return leaving && isBack && isUsable ? node : undefined;
+  return leaving && isBack && isUsable ? keepApart(id, [node], world)[0] : undefined;
 }
 
 /** The longest wait for a member with the guest's last writes: for its agent, or between two attempts to forward. */
