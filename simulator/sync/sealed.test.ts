@@ -101,6 +101,18 @@ if (LONG) {
     assert.deepEqual([start[0], kept, state], ["node3", [], "InSync"]);
   });
 
+  const reapply = { op: "objects.reapply", kind: "Cluster", seconds: 1 };
+  for (const [also, more] of Object.entries({
+    "": {},
+    ", across an agent restart": { 27: kill("node1"), 28: revive("node1") },
+  }))
+    test(`the end of a session is stamped although the Cluster is deleted${also}`, async () => {
+      const guest = withThird("Continue", { schedule: "daily" });
+      const steps = { 25: reapply, 29: link(false), ...more, 45: { op: "cluster.adopt" }, 50: runThird, 54: destroy };
+      const { start, reasons } = await play(steps, 85, { guest });
+      assert.deepEqual([reasons[0], start[0]], ["TargetFailed", "node3"]);
+    });
+
   test("a target in maintenance forwards sealed clones over a snapshot from within their session", async () => {
     const guest = withThird("Continue", { schedule: "daily" });
     const steps = { 20: drain("node2"), 22: runThird, 28: link(false), 33: [...destroy, link(true)] };

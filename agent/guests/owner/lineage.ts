@@ -9,6 +9,7 @@ import {
   inheritedSessions,
   type JobId,
   nextStamp,
+  requireDriver,
   restamp,
   type Storages,
   snapshotName,
@@ -34,7 +35,7 @@ export async function stampRun(
   const stamp = stampOfRun(run, clock.wallMs());
   if (inheritsSessions) return restamp(storages, volumes, (before) => ({ ...stamp, ...inheritedSessions(before) }));
   await mapSettled(volumes, async (volume) => {
-    await storages.of(volume.storage)?.replication?.stamp(volume, stamp);
+    await requireDriver(storages, volume).replication?.stamp(volume, stamp);
   });
 }
 

@@ -2,6 +2,7 @@
 import { addAbortListener } from "node:events";
 import {
   bytesOf,
+  type Cluster,
   type Guest,
   isRemovedVolume,
   isSealed,
@@ -66,7 +67,7 @@ export async function runBeforeMove(parts: SyncParts, name: string, signal: Abor
  */
 export async function stampSession(
   { storages }: SyncParts,
-  guest: Guest,
+  { guest, cluster }: { readonly guest: Guest; readonly cluster?: Cluster },
   id: string | undefined,
   abandoned?: string,
 ): Promise<void> {
@@ -76,13 +77,13 @@ export async function stampSession(
     const { sessionId, ...rest } = stamp;
     return { ...rest, ...(sessionId !== abandoned && afterSession(stamp)), ...(id && { sessionId: id }) };
   };
-  await restamp(storages, storages.localVolumes(guest), change);
+  await restamp(storages, storages.localVolumes(guest), change, cluster);
   // A removed volume can return within this run, and must not bring back an old session. Its pool may be gone.
   const { vmid = 0, volumes = [] } = guest.status ?? {};
   const removed = volumes.flatMap(({ name: volume, storageName: storage }) =>
     storage && isRemovedVolume(guest, volume) ? { vmid, volume, storage } : [],
   );
-  await restamp(storages, removed, change).catch(() => undefined);
+  await restamp(storages, removed, change, cluster).catch(() => undefined);
 }
 
 /** Whether the named volumes (default: all replicated ones) are readable, or writable, on this node. */

@@ -1,5 +1,6 @@
 import { createHash } from "node:crypto";
 import {
+  type Cluster,
   currentRun,
   findCondition,
   type Guest,
@@ -63,8 +64,9 @@ export class Source {
   #checkedRun: number | undefined;
   #pauseWrite: Promise<void> | undefined;
   #stampAt = -Infinity;
-  /** The last Guest that listed its disks. They need their stamp even if it is deleted. */
-  #known: Guest | undefined;
+  /** The last Guest and Cluster that defined the disks, which need their stamp even if those are deleted. */
+  #guest: Guest | undefined;
+  #cluster: Cluster | undefined;
 
   constructor(parts: SyncParts, mechanics: SyncMechanics, name: string) {
     this.#parts = parts;
@@ -84,7 +86,8 @@ export class Source {
     const { caches, clock, guests } = this.#parts;
     this.#note(session);
     const cached = this.#view(caches.guest(this.#name), session, isHeld);
-    if (cached.guest?.status?.volumes?.length) this.#known = cached.guest;
+    if (cached.guest?.status?.volumes?.length) this.#guest = cached.guest;
+    this.#cluster = caches.cluster() ?? this.#cluster;
     if (cached.guest && awaitsVolume(cached.guest) && clock.elapsedMs() - this.#leaves.at < HOT_PLUG_MS)
       this.#joinAt = clock.elapsedMs() + PAUSE_MS;
     if (!this.#reaches(cached.job) || session?.state === "Joined") this.#failedJoins = 0;
@@ -264,9 +267,10 @@ export class Source {
   /** Stamps the end of a session. Until that succeeds, later snapshots rank below the clones, so `reconcile` retries. */
   async #stampEnd(abandoned?: string): Promise<void> {
     const { clock, log } = this.#parts;
-    if (!this.mayBeStamped || this.#known === undefined || clock.elapsedMs() < this.#stampAt) return;
+    const [guest, cluster] = [this.#guest, this.#cluster];
+    if (!this.mayBeStamped || !guest || !cluster || clock.elapsedMs() < this.#stampAt) return;
     try {
-      await stampSession(this.#parts, this.#known, undefined, abandoned);
+      await stampSession(this.#parts, { guest, cluster }, undefined, abandoned);
       this.mayBeStamped = false;
     } catch (error) {
       this.#stampAt = clock.elapsedMs() + PAUSE_MS;
@@ -364,7 +368,7 @@ export class Source {
     });
     try {
       this.mayBeStamped = true;
-      await stampSession(this.#parts, guest, id);
+      await stampSession(this.#parts, { guest }, id);
       // Block other replication runs until the target has cloned the snapshot sent below, which they could prune.
       // An operation that this waits for may itself wait for the join to end.
       using turn = await lockForRun(this.#parts, job, signal, displaced);

@@ -41,7 +41,7 @@ export class StorageChecks {
     this.#askedAt = clock.elapsedMs();
     const check = async () => {
       // A session that an agent of 0.2.0 began is not stamped yet.
-      await stampSession(this.#parts, guest, this.#id);
+      await stampSession(this.#parts, { guest }, this.#id);
       await this.#askTarget(guest, signal);
       const message = session.warning ?? this.warning ?? (await this.#ownWarning(guest));
       if (message !== record.message) await writeRecord(this.#parts, guest, { message: message ?? null });

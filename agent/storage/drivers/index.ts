@@ -64,6 +64,6 @@ export {
   stampOfSalvaged,
   withoutInterim,
 } from "./stamp.ts";
-export { byStorage, inspectVolumes, Storages } from "./storages.ts";
+export { byStorage, inspectVolumes, requireDriver, Storages } from "./storages.ts";
 export { TRIAL_REMEDY, tryStorage } from "./trial.ts";
 export { StorageTrials } from "./trials.ts";

@@ -7,6 +7,7 @@ import {
   pendingVolumes,
   volumesOf,
 } from "../../../crds/index.ts";
+import { QuorateError } from "../../../lib/errors.ts";
 import { named } from "../../../lib/named.ts";
 import type { Host } from "../../host/index.ts";
 import { type StorageChange, withChanges } from "./changes.ts";
@@ -80,6 +81,14 @@ export class Storages {
     const leftOut = volumesOf(guest).flatMap(({ name, replicate }) => (replicate === false ? name : []));
     return this.localVolumes(guest).filter(({ volume }) => !leftOut.includes(volume));
   }
+}
+
+/** The driver of a volume that must not be skipped. @throws QuorateError StorageMissing, also without a Cluster */
+export function requireDriver(storages: Pick<Storages, "of">, ref: VolumeRef, cluster?: Cluster): StorageDriver {
+  const driver = storages.of(ref.storage, cluster);
+  if (driver !== undefined) return driver;
+  const what = `storage "${ref.storage}" of volume "${ref.volume}"`;
+  throw new QuorateError("StorageMissing", `${what} is not on this node; see Cluster.spec.storages`);
 }
 
 /**

@@ -1,7 +1,13 @@
 import { QuorateError } from "../../../../lib/errors.ts";
 import type { NodeContext } from "../../../context.ts";
 import type { Guests } from "../../../guests/drivers/index.ts";
-import { inspectVolumes, type Storages, type VolumeRef, type VolumeState } from "../../../storage/drivers/index.ts";
+import {
+  inspectVolumes,
+  requireDriver,
+  type Storages,
+  type VolumeRef,
+  type VolumeState,
+} from "../../../storage/drivers/index.ts";
 
 /** The dependencies of `HostSyncSource` and `HostSyncTarget`. */
 export interface SyncParts extends Pick<NodeContext, "namespace" | "host"> {
@@ -10,10 +16,9 @@ export interface SyncParts extends Pick<NodeContext, "namespace" | "host"> {
 }
 
 /** The volume's storage driver. Throws if the storage is missing, or cannot replicate synchronously. */
-export function storageOf({ storages }: SyncParts, { storage, volume }: VolumeRef) {
-  const driver = storages.of(storage);
-  const what = `storage "${storage}" of volume "${volume}"`;
-  if (driver === undefined) throw new QuorateError("StorageMissing", `${what} is not on this node`);
+export function storageOf({ storages }: SyncParts, ref: VolumeRef) {
+  const driver = requireDriver(storages, ref);
+  const what = `storage "${ref.storage}" of volume "${ref.volume}"`;
   const { clones, incoming } = driver;
   if (clones !== undefined && incoming !== undefined) return { driver, clones, incoming };
   throw new QuorateError("NotSupported", `${what} cannot replicate synchronously; use ZFS or btrfs`);
