@@ -66,4 +66,11 @@ describe("a request for a certificate", () => {
     const kept = await client.get(SECRETS, { namespace: "quorate", name: AUTHORITIES });
     assert.deepEqual(Object.keys(kept?.data ?? {}).sort(), ["lab.crt", "lab.key"]);
   });
+
+  it("by a node that is being deleted is signed, because its guests have yet to move", async () => {
+    const metadata = { namespace: "leaving", name: "n1", finalizers: ["quorate.dev/test"] };
+    await client.create(CLUSTER_NODES, { metadata, spec: {} } as ClusterNode);
+    await client.delete(CLUSTER_NODES, metadata);
+    assert.ok((await ask("leaving", "quorate:agent:leaving:n1", "leaving")).status?.certificate);
+  });
 });

@@ -117,7 +117,8 @@ export function planRequest(
   if (refusal !== undefined) return { work: deny(request, "NotThisNodesAgent", refusal, now) };
   const { node, namespace } = asked;
   if (!("node" in facts)) return { needs: ["node"] };
-  if (facts.node === undefined || facts.node.metadata.deletionTimestamp !== undefined) {
+  // A node that is being deleted still needs a certificate, to send its guests away.
+  if (facts.node === undefined) {
     const message = `there is no ClusterNode "${node}" in namespace "${namespace}"`;
     return { work: deny(request, "NoSuchNode", message, now) };
   }
