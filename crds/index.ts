@@ -204,7 +204,7 @@ export {
   whyEtcdNeeds,
   whyQuorumNeeds,
 } from "./rules/maintenance.ts";
-export { hasJoinedCluster, isLeaving, nobodyStays } from "./rules/members.ts";
+export { hasJoinedCluster, isBeingRemoved, isLeaving, nobodyStays } from "./rules/members.ts";
 export {
   isCleared,
   isErased,

@@ -3,7 +3,7 @@ import {
   bytesOf,
   type ClusterNode,
   type Guest,
-  isLeaving,
+  isBeingRemoved,
   wantsMaintenance,
   whyNotStartable,
 } from "../../crds/index.ts";
@@ -120,7 +120,7 @@ export class Places {
       case "MustStayApart":
         return "has a guest that an HARule keeps apart from it";
       default:
-        if (isLeaving(node)) return "is being removed";
+        if (isBeingRemoved(node, this.#context.nodes)) return "is being removed";
         return wantsMaintenance(node) ? "is in maintenance" : "is not online";
     }
   }

@@ -7,14 +7,13 @@ import {
   guestsByName,
   type HAResource,
   hasJoinedCluster,
+  isBeingRemoved,
   isCordoned,
-  isLeaving,
   isOnDemand,
   jobsByGuest,
   MODE_ANNOTATION,
   manualLock,
   mustStop,
-  nobodyStays,
   parseRequest,
   resourcesOf,
   restartForMove,
@@ -168,7 +167,7 @@ function mayHaveJoined(node: ClusterNode | undefined, { cluster, nodes }: Cluste
 
 /** Whether the node is being removed from a cluster that continues to exist. */
 function leaves(node: ClusterNode, { cluster, nodes }: ClusterObjects): boolean {
-  return isLeaving(node) && cluster.metadata.deletionTimestamp === undefined && !nobodyStays(nodes);
+  return isBeingRemoved(node, nodes) && cluster.metadata.deletionTimestamp === undefined;
 }
 
 /** Why the node's watchdog cannot be armed, as reported by its agent, which keeps retrying. */

@@ -3,7 +3,7 @@ import {
   type Guest,
   type GuestMirror,
   hasJoinedCluster,
-  isLeaving,
+  isBeingRemoved,
   isSelected,
   MANAGERS,
   type MirroredDefinition,
@@ -45,7 +45,7 @@ export function jobTargets(
   const copiesOn = (node: string) => site.guestMirrors.filter(({ status }) => status?.nodeNames?.includes(node)).length;
   const others = site.nodes
     .filter((node) => site.alive.includes(node.metadata.name) || hasJoinedCluster(node))
-    .flatMap((node) => (isLeaving(node) ? [] : node.metadata.name))
+    .flatMap((node) => (isBeingRemoved(node, site.nodes) ? [] : node.metadata.name))
     .filter((node) => node !== source && allowed?.includes(node) !== false)
     .filter((node) => storageProblem(guest as Guest, node, site.cluster) === undefined)
     .sort(

@@ -4,7 +4,7 @@ import {
   byAge,
   bytesOf,
   type GuestMirror,
-  isLeaving,
+  isBeingRemoved,
   type MirroredVolume,
   type MirrorVolumes,
   rankOf,
@@ -167,7 +167,7 @@ function eligibleNodes(site: Site, volumes: readonly MirroredVolume[], allowed?:
     volumes.some(({ storageName }) => storageName === name),
   );
   return site.nodes
-    .filter((node) => !isLeaving(node))
+    .filter((node) => !isBeingRemoved(node, site.nodes))
     .map(({ metadata }) => metadata.name)
     .filter(
       (name) =>

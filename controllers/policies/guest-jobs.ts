@@ -5,7 +5,7 @@ import {
   type DiskInventory,
   type Guest,
   hasJoinedCluster,
-  isLeaving,
+  isBeingRemoved,
   isSelected,
   MANAGERS,
   REPLICATION_JOBS,
@@ -150,9 +150,10 @@ function targetsFor(
   const placeOf = (name: string) =>
     topologyKey === undefined ? name : (nodes.get(name)?.metadata.labels?.[topologyKey] ?? "");
   const others = [source, ...byHand.flatMap(({ target }) => target ?? [])];
-  const candidates = [...nodes.values()].flatMap((node): Candidate[] => {
+  const all = [...nodes.values()];
+  const candidates = all.flatMap((node): Candidate[] => {
     const { name } = node.metadata;
-    const fits = !others.includes(name) && !isLeaving(node) && isSelected(nodeSelector, node);
+    const fits = !others.includes(name) && !isBeingRemoved(node, all) && isSelected(nodeSelector, node);
     if (!fits || storageProblem(guest, name, cluster) !== undefined) return [];
     if (!isOnline(node) && !hasJoinedCluster(node) && !made.some(({ target }) => target === name)) return [];
     return [{ node: name, place: placeOf(name), isOnline: isOnline(node) }];
@@ -173,7 +174,7 @@ function targetsFor(
 export function isLost(nodes: ReadonlyMap<string, ClusterNode>, name: string | undefined): name is string {
   if (name === undefined) return false;
   const node = nodes.get(name);
-  return node === undefined || isLeaving(node);
+  return node === undefined || isBeingRemoved(node, [...nodes.values()]);
 }
 
 /** Creates the guest's ReplicationJob with the target `node`, or updates it to match the policy. */

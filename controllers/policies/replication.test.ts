@@ -210,6 +210,17 @@ describe("when nodes change, a ReplicationPolicy", () => {
     assert.deepEqual(world.written.slice(0, 2), ["patch ReplicationJob web1.n2", "delete ReplicationJob web1.n2"]);
   });
 
+  it("keeps and makes its jobs if all ClusterNodes are being deleted, because none leaves", () => {
+    const world = started({ targets: { count: 2 } });
+    world.apply("ReplicationJob", "own", { guestName: "web1", targetNodeName: "n3" });
+    world.sync();
+    for (const name of ["n1", "n2", "n3"])
+      world.get("ClusterNode", name).metadata.deletionTimestamp = "2026-01-01T00:00:00Z";
+    world.guest("web3", "n3", { tier: "web" });
+    world.settle();
+    for (const job of ["web1.n2", "web3.n1"]) assert.ok(world.names("ReplicationJob").includes(job), job);
+  });
+
   it("moves copies when labels no longer fit, one for another", () => {
     const labelled = { targets: { nodeSelector: { matchLabels: { disk: "big" } } } };
     const world = new World([]);

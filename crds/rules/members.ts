@@ -15,3 +15,8 @@ export function isLeaving({ metadata, spec }: Pick<ClusterNode, "metadata" | "sp
 export function nobodyStays(nodes: readonly ClusterNode[]): boolean {
   return nodes.length > 1 && nodes.every(({ metadata }) => metadata.deletionTimestamp !== undefined);
 }
+
+/** Whether guests and copies must move off the node. */
+export function isBeingRemoved(node: ClusterNode, nodes: readonly ClusterNode[]): boolean {
+  return isLeaving(node) && !nobodyStays(nodes);
+}

@@ -6,8 +6,8 @@ import {
   type Guest,
   type HAResource,
   hadDisks,
+  isBeingRemoved,
   isCordoned,
-  isLeaving,
   isOnSharedStorage,
   type NodeData,
   placedVolumes,
@@ -136,7 +136,7 @@ function objection(verdict: Verdict | undefined, node: ClusterNode, subject: Sub
   const { name } = node.metadata;
   switch (verdict) {
     case "NotOnline":
-      return unusable(node);
+      return unusable(node, view.nodes);
     case "WatchdogUnavailable":
       return `the watchdog of ${name} cannot be armed`;
     case "NotAllowed":
@@ -155,11 +155,11 @@ function objection(verdict: Verdict | undefined, node: ClusterNode, subject: Sub
 }
 
 /** Explains why the node's state rules it out for every guest. */
-function unusable(node: ClusterNode): string {
+function unusable(node: ClusterNode, nodes: readonly ClusterNode[]): string {
   const { name } = node.metadata;
   const state = node.status?.state;
   if (state === undefined) return `${name} has not joined yet`;
-  if (isLeaving(node)) return `${name} leaves the cluster`;
+  if (isBeingRemoved(node, nodes)) return `${name} leaves the cluster`;
   if (state === "Maintenance" || wantsMaintenance(node)) return `${name} is in maintenance`;
   if (state !== "Online") return `${name} is ${state}`;
   return `the agent of ${name} is not ready (${findCondition(node, "AgentReady")?.reason})`;

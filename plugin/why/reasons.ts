@@ -5,7 +5,7 @@ import {
   type HAResource,
   IN_SYNC,
   implicitResource,
-  isLeaving,
+  isBeingRemoved,
   isOnSharedStorage,
   manualLockMessage,
   placedVolumes,
@@ -217,7 +217,7 @@ function maintenance({ view, resource }: Case): string[] {
   const node = view.nodes.find(({ metadata }) => metadata.name === resource.status?.nodeName);
   if (node === undefined) return [];
   const soon = "the guest moves away as soon as another node can take it";
-  if (isLeaving(node)) return [`its node ${node.metadata.name} leaves the cluster: ${soon}`];
+  if (isBeingRemoved(node, view.nodes)) return [`its node ${node.metadata.name} leaves the cluster: ${soon}`];
   return wantsMaintenance(node) ? [`its node ${node.metadata.name} is in maintenance: ${soon}`] : [];
 }
 
