@@ -51,16 +51,24 @@ function finding(type: string, holds: boolean, [reason, message]: Explanation): 
   return { type, status: holds ? "True" : "False", reason, message };
 }
 
+export function tieProblem({
+  metadata,
+  status: { phase, epoch = 0, peer } = {},
+}: GuestMirror): Explanation | undefined {
+  if (!isTie({ phase, epoch }, peer)) return undefined;
+  return [
+    "BothPrimary",
+    `both sites were promoted to epoch ${epoch}, and the guest may run twice. At the site whose data are to count: kubectl quorate promote ${metadata.name} --unplanned`,
+  ];
+}
+
 function roleProblem(site: Site, record: GuestMirror): Explanation | undefined {
   const { metadata, spec, status = {} } = record;
-  const { phase, epoch = 0, peer } = status;
+  const { phase, peer } = status;
   const guest = guestOf(site, record);
   const seize = `kubectl quorate promote ${metadata.name} --unplanned`;
-  if (isTie({ phase, epoch }, peer))
-    return [
-      "BothPrimary",
-      `both sites were promoted to epoch ${epoch}, and the guest may run twice. At the site whose data are to count: ${seize}`,
-    ];
+  const tie = tieProblem(record);
+  if (tie !== undefined) return tie;
   if (phase === "Following" && peer?.phase === "Following")
     return ["NoPrimary", `both sites are standbys, as after a restore. At the site with the newer data: ${seize}`];
   if ((phase === "Following" || phase === "Released") && isErased(peer))

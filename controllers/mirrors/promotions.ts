@@ -13,6 +13,7 @@ import {
 } from "../../crds/index.ts";
 import { create, rfc3339 } from "../../lib/kube/index.ts";
 import { counted, listed } from "../counted.ts";
+import { tieProblem } from "./conditions.ts";
 import { inStartOrder, turnsOf } from "./order.ts";
 import { awaitsNewerDisks, preflight, whyNoHandover, whyNotDemoted } from "./preflight.ts";
 import { type Case, failed, now, PATIENCE_MS, type Progress } from "./progress.ts";
@@ -228,6 +229,9 @@ function prepare({ site, promotion, record, entry: was, turn }: Case): Progress 
 function start({ site, record, entry }: Case): Progress {
   if (record.status?.role !== "Primary")
     return { entry: failed(entry, "PeerIsUp", "the peer has taken the guest meanwhile") };
+  // A tie refuses the start, and this Promotion would lock out the one that resolves it.
+  const tie = tieProblem(record);
+  if (tie !== undefined) return { entry: failed(entry, ...tie) };
   const guest = guestOf(site, record);
   const definition = definitionOrWhy(site, record);
   if (guest?.status?.state === "Running")
