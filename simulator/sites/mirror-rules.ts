@@ -140,8 +140,10 @@ export class MirrorRules {
     if (this.#released.get(name) === cluster) this.#released.delete(name);
     if (phase === "Following") this.#falselyConfirmed.delete(name);
     cluster.env("mirror.phase", { subject: name, role, phase, epoch });
-    if (phase === "Active" && epoch > (this.#lastPrimary.get(name)?.epoch ?? 0))
-      this.#lastPrimary.set(name, { cluster, epoch });
+    const lastEpoch = this.#lastPrimary.get(name)?.epoch ?? 0;
+    if (phase === "Active" && epoch > lastEpoch) this.#lastPrimary.set(name, { cluster, epoch });
+    // After an etcd restore, an unplanned Promotion can stay below the epoch of a peer that it cannot ask.
+    if (phase === "Active" && epoch < lastEpoch && isUnplanned) this.#released.set(name, cluster);
     const peerEpoch = sites.record(sites.peerOf(cluster), name)?.status?.epoch ?? 0;
     if (phase === "Promoting" && epoch > peerEpoch) this.#seized.add(name);
     const guest = sites.disks.writers.get(name);
