@@ -7,6 +7,7 @@ import {
   ADOPT_ANNOTATION,
   adoptOn,
   CLUSTER_NODES,
+  CLUSTERS,
   GUESTS,
   HA_RESOURCES,
   MIGRATIONS,
@@ -112,6 +113,27 @@ if (LONG) {
       const { start, reasons } = await play(steps, 85, { guest });
       assert.deepEqual([reasons[0], start[0]], ["TargetFailed", "node3"]);
     });
+
+  test("an unreplicated volume on a storage that the Cluster lacks does not block a session", async () => {
+    const unreplicate = (world) => {
+      const [first, second] = world.api.all(GUESTS)[0].spec.volumes;
+      change(world, GUESTS, service, { spec: { volumes: [first, { ...second, replicate: false }] } });
+    };
+    const dropStorage = (world) => {
+      const [{ metadata, spec }] = world.api.all(CLUSTERS);
+      const storages = spec.storages.map((each) => (each.name === "fast" ? { ...each, nodeNames: ["node3"] } : each));
+      change(world, CLUSTERS, metadata.name, { spec: { storages } });
+    };
+    const steps = {
+      15: want("stopped"),
+      25: { ...moveDisks, name: "disk2" },
+      50: want("started"),
+      70: link(false),
+      80: link(true),
+    };
+    const { state, reasons } = await observe(steps, 110, { acts: { 3: unreplicate, 65: dropStorage } });
+    assert.deepEqual([reasons.includes("TargetFailed"), state], [true, "InSync"]);
+  });
 
   test("a target in maintenance forwards sealed clones over a snapshot from within their session", async () => {
     const guest = withThird("Continue", { schedule: "daily" });

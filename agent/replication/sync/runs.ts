@@ -11,7 +11,7 @@ import {
   syncJobOf,
 } from "../../../crds/index.ts";
 import type { GuestLock } from "../../runtime/index.ts";
-import { afterSession, restamp, type Stamp } from "../../storage/drivers/index.ts";
+import { afterSession, restamp, type Stamp, type VolumeRef } from "../../storage/drivers/index.ts";
 import { targetOf } from "../jobs/index.ts";
 import { type SyncParts, syncVolumes } from "./parts.ts";
 
@@ -77,7 +77,10 @@ export async function stampSession(
     const { sessionId, ...rest } = stamp;
     return { ...rest, ...(sessionId !== abandoned && afterSession(stamp)), ...(id && { sessionId: id }) };
   };
-  await restamp(storages, storages.localVolumes(guest), change, cluster);
+  // A volume that takes no part in the session must not block it.
+  const replicated = storages.replicatedVolumes(guest).map(({ volume }) => volume);
+  const isDue = ({ volume, storage }: VolumeRef) => replicated.includes(volume) || storages.of(storage, cluster);
+  await restamp(storages, storages.localVolumes(guest).filter(isDue), change, cluster);
   // A removed volume can return within this run, and must not bring back an old session. Its pool may be gone.
   const { vmid = 0, volumes = [] } = guest.status ?? {};
   const removed = volumes.flatMap(({ name: volume, storageName: storage }) =>
