@@ -80,6 +80,16 @@ interface End extends Holder {
   readonly targets: readonly string[];
 }
 
+/**
+ * What applied when a guest was launched. An edit of its limits during the start comes too late, and its jobs can
+ * replace other nodes' newer data before it runs.
+ */
+interface Launch {
+  readonly resource: AnyResource | undefined;
+  readonly pauses: boolean;
+  readonly holders: readonly Holder[];
+}
+
 export class DataRules implements DiskObserver {
   readonly #world: Stage;
   readonly #judge: Judge;
@@ -99,8 +109,8 @@ export class DataRules implements DiskObserver {
   >();
   readonly #removals: Removals;
   readonly #migrated = new Set<string | undefined>();
-  /** By `<guest>@<node>`: the limits on data loss at the launch. An edit during the start comes too late to apply. */
-  readonly #terms = new Map<string, { readonly resource: AnyResource | undefined; readonly pauses: boolean }>();
+  /** By `<guest>@<node>`. */
+  readonly #launches = new Map<string, Launch>();
 
   constructor(world: Stage, health: Health, judge: Judge) {
     this.#world = world;
@@ -151,7 +161,9 @@ export class DataRules implements DiskObserver {
   }
 
   launches(name: string, node: string): void {
-    this.#terms.set(`${name}@${node}`, { resource: this.#resource({ name }), pauses: this.#pauses({ name }) });
+    const guest = this.#world.disks.writers.get(name);
+    const limits = { resource: this.#resource({ name }), pauses: this.#pauses({ name }) };
+    this.#launches.set(`${name}@${node}`, { ...limits, holders: guest ? this.#holders(guest) : [] });
   }
 
   starts(guest: Writer, node: string): void {
@@ -166,7 +178,8 @@ export class DataRules implements DiskObserver {
     this.#world.env("data.start", { subject: name, ...shown });
     // A former primary has more than `newest` if the promotion of an older copy was erased before its first write.
     const isLoss = !includes(content, newest);
-    const better = content !== newest && this.#newerHolder(guest, content);
+    const { resource, pauses, holders = [] } = this.#launches.get(`${name}@${node}`) ?? {};
+    const better = content !== newest && this.#newerHolder(guest, content, holders);
     const wasDropped = content === newest?.previous && this.#world.disks.sync.droppedOn.get(newest) === node;
     this.#judge.check(
       "data.not-newest",
@@ -178,7 +191,6 @@ export class DataRules implements DiskObserver {
         isUnflushed: wasDropped && better.content === newest,
       },
     );
-    const { resource, pauses } = this.#terms.get(`${name}@${node}`) ?? {};
     const isAccepted = resource?.metadata.annotations?.[DATA_LOSS_ANNOTATION] !== undefined;
     const excessMs = resource?.guest === undefined ? lostMs - limitMs(resource) : undefined;
     const isTooOld = excessMs === undefined || (!isAccepted && excessMs > 0);
@@ -322,8 +334,8 @@ export class DataRules implements DiskObserver {
     return guest !== undefined && !this.#holders(guest).some((holder) => this.#mayUse(guest, holder));
   }
 
-  #newerHolder(guest: Writer, content: Content): Holder | undefined {
-    const holders = this.#holders(guest);
+  #newerHolder(guest: Writer, content: Content, atLaunch: readonly Holder[]): Holder | undefined {
+    const holders = [...this.#holders(guest), ...atLaunch];
     const clones = holders.map(({ node }) => ({ node, content: this.#sync.clonedOn(guest, node) }));
     const newer = [...holders, ...clones].filter((holder) => numberOf(holder.content) > numberOf(content));
     return newer.find(({ node }) => this.health.isKnown(node, KNOWN_MS)) ?? newer[0];
