@@ -1,7 +1,8 @@
 /** State machine rules for a guest whose node is up, but lacks usable, current disks of the guest. */
+import { rankOf } from "../../../crds/index.ts";
 import { named } from "../../../lib/named.ts";
 import type { Change } from "./change.ts";
-import { dataOn, hasNewest, holderOfNewest } from "./data.ts";
+import { bestHolder, dataOn, hasNewest, holderOfNewest, rankOn } from "./data.ts";
 import { haEvent } from "./events.ts";
 import type { Case } from "./guest-case.ts";
 import { placeInFailover } from "./placement.ts";
@@ -30,6 +31,22 @@ export function avoidOutdatedData({ id, record: { node }, view }: Case, world: W
   if (data?.is !== "Older" || !data.isOutdated || !isKnownStopped || view.requested !== "Started") return undefined;
   const events = [haEvent("guest.data.refused", id, { node, message: "another node has disks of a later run" })];
   return { events, to: "Recovery" };
+}
+
+/**
+ * Withdraws the permission to start from an older copy, if newer data become reachable before the start. The guest may
+ * be starting, so only its agent's refusal of the new command sends it to `Recovery`.
+ */
+export function reconsiderCopy({ id, record, view }: Case, world: World): Change | undefined {
+  const { node, command, knownHolder } = record;
+  if (command.data === undefined || command.data.newest || view.running || view.forcedTo !== undefined)
+    return undefined;
+  const data = dataOn(id, node, world);
+  // A start that is converting the copy can hide it for a moment.
+  const rank = data?.is === "Older" ? data.rank : data?.is === "StorageFailed" ? rankOf(command.data) : Infinity;
+  const holder = bestHolder(id, world, node);
+  const isNewer = holder !== undefined && holder !== knownHolder && rankOn(id, holder, world) > rank;
+  return isNewer ? { reissuesCommand: true } : undefined;
 }
 
 /**

@@ -6,7 +6,14 @@ import { named } from "../../../lib/named.ts";
 import { isDone, onAnswer } from "./answers.ts";
 import { type Change, type GuestChange, recordAfter, WAIT } from "./change.ts";
 import { dataOn, hasNewest } from "./data.ts";
-import { avoidOutdatedData, leaveFailedStorage, placeAgain, returnToData, undoPartialReturn } from "./data-rules.ts";
+import {
+  avoidOutdatedData,
+  leaveFailedStorage,
+  placeAgain,
+  reconsiderCopy,
+  returnToData,
+  undoPartialReturn,
+} from "./data-rules.ts";
 import { haEvent } from "./events.ts";
 import { endReturnBackoff } from "./failed-nodes.ts";
 import { type Case, fail, type Rule } from "./guest-case.ts";
@@ -58,6 +65,7 @@ const RULES: Readonly<Record<DecidedState, readonly Rule[]>> = {
     giveUpBoundElsewhere,
     waitWhileOnlyElsewhere,
     onAnswer(startEnded),
+    reconsiderCopy,
     forgetFailures,
     endReturnBackoff,
     stayWhileDisarmed,

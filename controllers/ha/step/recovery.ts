@@ -1,7 +1,7 @@
 /** Recovery: chooses the new node of a guest whose node is fenced, or lacks its data. */
 import { named } from "../../../lib/named.ts";
 import { type Change, WAIT } from "./change.ts";
-import { chosenOn, hasNewest, holderOfNewest, rankOn } from "./data.ts";
+import { bestHolder, chosenOn, hasNewest, holderOfNewest, rankOn } from "./data.ts";
 import { haEvent } from "./events.ts";
 import type { Case } from "./guest-case.ts";
 import { waitsForTarget } from "./live-move.ts";
@@ -93,7 +93,7 @@ export function recover(guest: Case, world: World): Change | undefined {
     to,
     bind: node,
     data,
-    record: { node, guarded: running === undefined, failover },
+    record: { node, guarded: running === undefined, failover, knownHolder: bestHolder(id, world, node) },
     shown: to === "Stopped" ? {} : { node },
   };
 }

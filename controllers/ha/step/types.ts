@@ -135,6 +135,8 @@ export interface GuestRecord {
   readonly failover?: { readonly from: string; readonly fencedAt?: Milliseconds };
   /** Since when `Recovery` could use an older copy, and waits for a node with newer data. Not persisted. */
   readonly awaitsHolderSince?: Milliseconds;
+  /** The other node with the best data when the failover chose its copy. Not persisted. */
+  readonly knownHolder?: string;
   /** The failover in progress, while the newest copy is sent to the node that may run the guest. Not persisted. */
   readonly forwarding?: {
     readonly failover: NonNullable<GuestRecord["failover"]>;
