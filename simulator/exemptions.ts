@@ -34,6 +34,7 @@ import {
   wasWrittenUntilReset,
 } from "./exemption-causes.ts";
 import { START_MS } from "./host/guest-units.ts";
+import { interruptedRestore } from "./protection/operations.ts";
 import type { Op } from "./scenario.ts";
 
 export interface Exemption {
@@ -460,6 +461,13 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
     because: "a pool fault has interrupted an in-place Restore between two disks, and no other has succeeded",
     see: "reference/backups.md#restores",
     applies: isPartlyRestored,
+  },
+  "holder-partly-restored": {
+    rules: /^data\.not-newest/,
+    because:
+      "an in-place Restore of the newer disks was interrupted, so their host cannot rule out that they are mixed",
+    see: "reference/backups.md#restores",
+    applies: ({ subject, details, world }) => interruptedRestore(subject, world)?.status?.nodeName === details.holder,
   },
   "guest-fails": {
     rules: /^data\.unused/,
