@@ -94,10 +94,10 @@ export class Migrations {
    */
   steer(facts: ForceFacts): CrmView {
     let { view } = facts;
-    for (const [{ spec }, { recovers }] of this.#forced(facts)) {
+    for (const [{ spec }, { recovers, state }] of this.#forced(facts)) {
       const guest = named(view.guests, spec.guestName);
-      if (!recovers || guest === undefined) continue;
-      const steered = { ...guest, forcedTo: spec.targetNodeName };
+      if (!(recovers || state === "Running") || guest === undefined) continue;
+      const steered = { ...guest, isForced: true, ...(recovers && { forcedTo: spec.targetNodeName }) };
       view = { ...view, guests: { ...view.guests, [spec.guestName]: steered } };
     }
     return view;

@@ -39,8 +39,7 @@ export function avoidOutdatedData({ id, record: { node }, view }: Case, world: W
  */
 export function reconsiderCopy({ id, record, view }: Case, world: World): Change | undefined {
   const { node, command, knownHolder } = record;
-  if (command.data === undefined || command.data.newest || view.running || view.forcedTo !== undefined)
-    return undefined;
+  if (command.data === undefined || command.data.newest || view.running || view.isForced) return undefined;
   const data = dataOn(id, node, world);
   // A start that is converting the copy can hide it for a moment.
   const rank = data?.is === "Older" ? data.rank : data?.is === "StorageFailed" ? rankOf(command.data) : Infinity;

@@ -212,7 +212,7 @@ export function forwardNewerCopy(
   const data = chosenOn(id, node, world);
   if (data === undefined || rankOn(id, node, world) <= rankOn(id, target, world)) return undefined;
   const forwarding = { failover, holder: node, target, attempts };
-  const fields = { node, guarded: true, failover: undefined, forwarding, knownHolder: node };
+  const fields = { node, guarded: true, failover: undefined, forwarding };
   const change = move(
     { id, record: { ...record, node }, view },
     { target, mode: "restart", cause: "placement" },

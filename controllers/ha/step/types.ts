@@ -355,6 +355,8 @@ export interface GuestView {
   readonly ranOn?: string;
   /** The target node of a Migration with `spec.force`. The user has accepted the age of that node's copy. */
   readonly forcedTo?: string;
+  /** A forced Migration is running, even if it has already bound the guest to its target. */
+  readonly isForced?: boolean;
   /** The guest's operation lock, such as `backup`. Recovery removes locks that a dead node cannot release. */
   readonly lock?: string;
   /** The guest's configured size, for the static scheduler. A `cpu` of 0 means all CPUs of the node. */
