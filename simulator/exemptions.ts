@@ -34,7 +34,6 @@ import {
   wasWrittenUntilReset,
 } from "./exemption-causes.ts";
 import { START_MS } from "./host/guest-units.ts";
-import { interruptedRestore } from "./protection/operations.ts";
 import type { Op } from "./scenario.ts";
 
 export interface Exemption {
@@ -233,6 +232,12 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
       const [failover, holder] = [interruptedFailover(failure), String(failure.details.holder)];
       return failover?.node === holder && !failure.health.isKnown(holder, failure.world.time.now - failover.t * 1000);
     },
+  },
+  "paused-since-failover": {
+    rules: /^sync\.pause-loses/,
+    because: "a failover had launched it from these data before Pause applied, and was interrupted",
+    see: "reference/ha.md#which-data-a-guest-starts-from",
+    applies: ({ details }) => details.predatesPause === true,
   },
   "status-replaced": {
     rules: /^data\.loss-not-shown/,
@@ -461,13 +466,6 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
     because: "a pool fault has interrupted an in-place Restore between two disks, and no other has succeeded",
     see: "reference/backups.md#restores",
     applies: isPartlyRestored,
-  },
-  "holder-partly-restored": {
-    rules: /^data\.not-newest/,
-    because:
-      "an in-place Restore of the newer disks was interrupted, so their host cannot rule out that they are mixed",
-    see: "reference/backups.md#restores",
-    applies: ({ subject, details, world }) => interruptedRestore(subject, world)?.status?.nodeName === details.holder,
   },
   "guest-fails": {
     rules: /^data\.unused/,

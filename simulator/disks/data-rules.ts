@@ -111,6 +111,8 @@ export class DataRules implements DiskObserver {
   readonly #migrated = new Set<string | undefined>();
   /** By `<guest>@<node>`. */
   readonly #launches = new Map<string, Launch>();
+  /** By guest: the data of a launch without `Pause`, until the guest has started. */
+  readonly #launchedUnpaused = new Map<string, Content>();
 
   constructor(world: Stage, health: Health, judge: Judge) {
     this.#world = world;
@@ -161,9 +163,12 @@ export class DataRules implements DiskObserver {
   }
 
   launches(name: string, node: string): void {
+    this.health.check();
     const guest = this.#world.disks.writers.get(name);
     const limits = { resource: this.#resource({ name }), pauses: this.#pauses({ name }) };
     this.#launches.set(`${name}@${node}`, { ...limits, holders: guest ? this.#holders(guest) : [] });
+    const data = guest && this.#world.disks.opened(name, node).startable(guest.volumes);
+    if (data && !limits.pauses) this.#launchedUnpaused.set(name, data.content);
   }
 
   starts(guest: Writer, node: string): void {
@@ -179,6 +184,8 @@ export class DataRules implements DiskObserver {
     // A former primary has more than `newest` if the promotion of an older copy was erased before its first write.
     const isLoss = !includes(content, newest);
     const { resource, pauses, holders = [] } = this.#launches.get(`${name}@${node}`) ?? {};
+    const predatesPause = content !== undefined && this.#launchedUnpaused.get(name) === content;
+    this.#launchedUnpaused.delete(name);
     const better = content !== newest && this.#newerHolder(guest, content, holders);
     const wasDropped = content === newest?.previous && this.#world.disks.sync.droppedOn.get(newest) === node;
     this.#judge.check(
@@ -196,7 +203,7 @@ export class DataRules implements DiskObserver {
     const isTooOld = excessMs === undefined || (!isAccepted && excessMs > 0);
     this.#judge.check("data.too-old", name, isLoss && isTooOld && { ...shown, lostMs, excessMs, ...late });
     if (!isLoss) return;
-    if (pauses && !isAccepted) this.#sync.losesWithPause(guest, node, content);
+    if (pauses && !isAccepted) this.#sync.losesWithPause(guest, node, content, predatesPause);
     this.#sync.loses(guest, node, content);
     // Record the data loss that the HAResource's `status.lastFailover` must report. That field shows only the age of
     // the copy that the guest started from, so expect no more, even if older writes were lost too.
@@ -335,7 +342,10 @@ export class DataRules implements DiskObserver {
   }
 
   #newerHolder(guest: Writer, content: Content, atLaunch: readonly Holder[]): Holder | undefined {
-    const holders = [...this.#holders(guest), ...atLaunch];
+    // Partly restored disks are usable only by repeating the Restore, which the guest awaits only on its newest ones.
+    const restoring = interruptedRestore(guest.name, this.#world)?.status?.nodeName;
+    const isUsable = (holder: Holder) => holder.node !== restoring || holder.content === guest.newest;
+    const holders = [...this.#holders(guest), ...atLaunch].filter(isUsable);
     const clones = holders.map(({ node }) => ({ node, content: this.#sync.clonedOn(guest, node) }));
     const newer = [...holders, ...clones].filter((holder) => numberOf(holder.content) > numberOf(content));
     return newer.find(({ node }) => this.health.isKnown(node, KNOWN_MS)) ?? newer[0];

@@ -118,10 +118,10 @@ export class SyncRules {
     return counts ? clones.disks[0]?.content : undefined;
   }
 
-  losesWithPause({ name, newest }: Writer, node: string, content: Content): void {
+  losesWithPause({ name, newest }: Writer, node: string, content: Content, predatesPause: boolean): void {
     if (this.#wroteOnTarget.has(name)) return;
     const flushed = isFlushed(newest) ? newest : newest?.previous;
-    const shown = { node, has: numberOf(content), newest: numberOf(newest) };
+    const shown = { node, has: numberOf(content), newest: numberOf(newest), predatesPause };
     this.#judge.check("sync.pause-loses", name, !includes(content, flushed) && shown);
   }
 
