@@ -141,8 +141,12 @@ export class Results {
    */
   #survivor(guest: string, record: Content): number {
     const { api, disks, nodes } = this.#world;
-    const node = api.peek(GUESTS, { namespace: NAMESPACE, name: guest })?.status?.nodeName ?? "";
-    const held = nodes.has(node) ? disks.at(node).startable(disks.writers.get(guest)?.volumes ?? []) : undefined;
+    const { spec, status: { nodeName: node = "" } = {} } =
+      api.peek(GUESTS, { namespace: NAMESPACE, name: guest }) ?? {};
+    // A former primary does not know the volumes that its peer has added.
+    const isKnown = ({ volume }: Volume["id"]) => spec?.volumes?.some(({ name }) => name === volume);
+    const volumes = disks.writers.get(guest)?.volumes.filter(isKnown) ?? [];
+    const held = nodes.has(node) ? disks.at(node).startable(volumes) : undefined;
     let survivor = record;
     while (held && survivor && !includes(held.content, survivor)) survivor = survivor.previous;
     return numberOf(survivor);
