@@ -63,8 +63,7 @@ export class Results {
       before !== undefined && is(after as T) && !is(before as T);
     const key = `${type.kind} ${after.metadata.name}`;
     const { guestName = "" } = (after as Partial<Backup>).spec ?? {};
-    if (before === undefined && !this.#asked.has(key))
-      this.#asked.set(key, this.#world.disks.writers.get(guestName)?.newest);
+    if (before === undefined && !this.#asked.has(key)) this.#asked.set(key, this.#newestAtSite(guestName));
     const asked = this.#asked.get(key);
     const isCompleted = ({ status }: Backup | Restore) => status?.phase === "Completed";
     switch (type.kind) {
@@ -107,6 +106,14 @@ export class Results {
     }
   }
 
+  /** The guest's last write, or at a former primary the last that it has: it cannot save its peer's writes. */
+  #newestAtSite(name: string): Content {
+    const { api, disks, nodes } = this.#world;
+    const { newest, volumes: [first] = [] } = disks.writers.get(name) ?? {};
+    const node = api.peek(GUESTS, { namespace: NAMESPACE, name })?.status?.nodeName ?? "";
+    return first && nodes.has(node) && this.#world.isAtPeer(name) ? disks.at(node).find(first)?.content : newest;
+  }
+
   #snapshotReady({ metadata, spec, status = {} }: GuestSnapshot, newest: Content): void {
     const { nodeName: node = "", snapshotName, volumes = [] } = status;
     const asked = this.#survivor(spec.guestName, newest);
@@ -141,12 +148,8 @@ export class Results {
    */
   #survivor(guest: string, record: Content): number {
     const { api, disks, nodes } = this.#world;
-    const { spec, status: { nodeName: node = "" } = {} } =
-      api.peek(GUESTS, { namespace: NAMESPACE, name: guest }) ?? {};
-    // A former primary does not know the volumes that its peer has added.
-    const isKnown = ({ volume }: Volume["id"]) => spec?.volumes?.some(({ name }) => name === volume);
-    const volumes = disks.writers.get(guest)?.volumes.filter(isKnown) ?? [];
-    const held = nodes.has(node) ? disks.at(node).startable(volumes) : undefined;
+    const node = api.peek(GUESTS, { namespace: NAMESPACE, name: guest })?.status?.nodeName ?? "";
+    const held = nodes.has(node) ? disks.at(node).startable(disks.writers.get(guest)?.volumes ?? []) : undefined;
     let survivor = record;
     while (held && survivor && !includes(held.content, survivor)) survivor = survivor.previous;
     return numberOf(survivor);
