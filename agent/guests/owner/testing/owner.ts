@@ -63,7 +63,14 @@ export class OwnerWithFakeDisks extends GuestOwner {
     });
     this.storages = storages;
     this.locks = locks;
-    this.stopped = stoppedGuests(context, { drivers, requests: NEVER_RESTORED, guest, holds, guestRecords });
+    this.stopped = stoppedGuests(context, {
+      drivers,
+      requests: NEVER_RESTORED,
+      guest,
+      holds,
+      guestRecords,
+      isIsolated: () => false,
+    });
     this.#permit = permit;
   }
 
