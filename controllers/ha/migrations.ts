@@ -94,9 +94,11 @@ export class Migrations {
    */
   steer(facts: ForceFacts): CrmView {
     let { view } = facts;
-    for (const [{ spec }, { recovers, state }] of this.#forced(facts)) {
+    for (const [{ spec, status }, { recovers, state }] of this.#forced(facts)) {
       const guest = named(view.guests, spec.guestName);
-      if (!(recovers || state === "Running") || guest === undefined) continue;
+      // A Migration to the node that a failover has already chosen has accepted no age.
+      const isArriving = state === "Running" && status?.ageOfDataSeconds !== undefined;
+      if (!(recovers || isArriving) || guest === undefined) continue;
       const steered = { ...guest, isForced: true, ...(recovers && { forcedTo: spec.targetNodeName }) };
       view = { ...view, guests: { ...view.guests, [spec.guestName]: steered } };
     }
