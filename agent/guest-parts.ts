@@ -1,6 +1,6 @@
 /** Builds the parts that run, move and protect guests. */
 import { EventEmitter } from "node:events";
-import { findCondition, type Guest } from "../crds/index.ts";
+import type { Guest } from "../crds/index.ts";
 import type { NodeCaches } from "./caches.ts";
 import type { NodeContext } from "./context.ts";
 import { Seeds } from "./guests/cloud-init/index.ts";
@@ -285,9 +285,7 @@ function transferParts(
   };
   const holds: GuestWatch["holds"] = (...asked) => guests.holds(...asked);
   const report = () => inventory.flush();
-  const isIsolated = () =>
-    !wiring.host.corosync.quorate() && findCondition(caches.self(), "Member")?.reason === "NotInMembership";
-  const stopped = stoppedGuests(context, { drivers, guestRecords, guest, holds, requests, isIsolated });
+  const stopped = stoppedGuests(context, { drivers, guestRecords, guest, holds, requests });
   const { isAtRest } = stopped;
   const { replication: newReplication = (...args) => new NodeReplication(...args), peers } = substitutes;
   const replication = newReplication(context, { ledger, drivers, guests, slots, isAtRest, mayBeRestored, report });

@@ -41,7 +41,7 @@ import { dataHere, type LocalInventory } from "./wrong-data.ts";
 /** Backoff for labelling a recreated Guest's disks with its new uid. Short, because replication fails until then. */
 const REASSIGN_BACKOFF = { baseMs: 2_000, maxMs: 15_000 };
 
-export interface GuestOwnerOptions extends StartDisksOptions, Omit<StoppedGuestsOptions, "requests" | "isIsolated"> {
+export interface GuestOwnerOptions extends StartDisksOptions, Omit<StoppedGuestsOptions, "requests"> {
   readonly drivers: Pick<Guests, "canPause" | "provision" | "start" | "states" | "stop">;
   readonly departures: Departures;
   readonly stops: GuestStops;

@@ -22,8 +22,6 @@ export interface StoppedGuestsOptions extends Omit<StartDisksOptions, "drivers">
   /** Records in Guest.status that this node has the newest disks. Returns the run number; a new one if `changes`. */
   readonly holds: (guest: Guest, changes: boolean) => Promise<number | undefined>;
   readonly guest: (name: string) => Guest | undefined;
-  /** Whether other hosts have quorum without this one, and may take its guests over. */
-  readonly isIsolated: () => boolean;
 }
 
 /** The kinds of guest lock whose holder may start the guest or change its disks. */
@@ -46,7 +44,7 @@ export interface StoppedGuests {
    * Runs `work`, which replaces a stopped guest's disks, under a lock that excludes starts, moves and replication.
    * @param restore identifies the Restore that holds the lock
    * @param signal aborts the wait for the lock
-   * @throws QuorateError NotStopped, Locked, NotPrimary, GuestNotFound, Aborted, NodeNotQuorate
+   * @throws QuorateError NotStopped, Locked, NotPrimary, GuestNotFound, Aborted
    */
   readonly whileStopped: (
     guest: string,
@@ -90,12 +88,6 @@ export function stoppedGuests(
       // Refuse a running guest before locking it, because taking the lock aborts the guest's replication run.
       await requireStopped(name);
       await options.requests.untilSettled(name, signal);
-      // A failover would undo the restore, and the lock would abort the final sync that the failover waits for.
-      if (!restore.isRepair && options.isIsolated())
-        throw new QuorateError(
-          "NodeNotQuorate",
-          `${node} is cut off from the quorate hosts; restore when ${name} is on one of them`,
-        );
       using _lock = await locks.acquire(name, { ...restore, operation: "Restore", timeoutMs: LOCK_WITHIN_MS }, signal);
       await requireStopped(name);
       await confirm?.();

@@ -129,7 +129,8 @@ export class JobRunner {
   async runFinalSync(job: ReplicationJob, signal: AbortSignal, onRecorded?: () => void): Promise<void> {
     const { name } = job.metadata;
     while (!signal.aborted && this.#isOurs(job)) {
-      await this.#tasks.cancel(name);
+      // Wait for another final sync: its caller would take a cancelled run for complete, and let the host go.
+      if (this.#tasks.get(name)?.fingerprint !== "Final") await this.#tasks.cancel(name);
       const lock = await this.#options.locks.acquire(job.spec.guestName, lockOf(job), signal).catch(classify);
       if (!("release" in lock)) {
         // Another operation can also abort the wait for the lock.
@@ -174,7 +175,7 @@ export class JobRunner {
     const mode = { isFinalSync, skipsUnchanged, onRecorded };
     const run = (stop: AbortSignal) =>
       this.#executor.run(job, guest, AbortSignal.any([lock.signal, stop]), mode).finally(lock.release);
-    return this.#tasks.start(job.metadata.name, "", run).done.then(() => slot?.release());
+    return this.#tasks.start(job.metadata.name, isFinalSync ? kind : "", run).done.then(() => slot?.release());
   }
 
   /** Resolves when no replication run is in progress. Call it after aborting the signal passed to `tick`. */

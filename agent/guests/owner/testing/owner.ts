@@ -63,14 +63,7 @@ export class OwnerWithFakeDisks extends GuestOwner {
     });
     this.storages = storages;
     this.locks = locks;
-    this.stopped = stoppedGuests(context, {
-      drivers,
-      requests: NEVER_RESTORED,
-      guest,
-      holds,
-      guestRecords,
-      isIsolated: () => false,
-    });
+    this.stopped = stoppedGuests(context, { drivers, requests: NEVER_RESTORED, guest, holds, guestRecords });
     this.#permit = permit;
   }
 
