@@ -104,7 +104,7 @@ if (LONG) {
     test(`a guest joins again after one copy is set aside (${synchronous})`, async () => {
       const steps = { ...fullRun(20), 90: power("node1") };
       const { kept, start, claims } = await play(steps, 120, { synchronous, run: setAside(1) });
-      assert.deepEqual([ofClones(kept, 10), start, claims], [2, ["node2", 0], [true]]);
+      assert.deepEqual([ofClones(kept, 8), start, claims], [2, ["node2", 0], [true]]);
     });
 
   for (const [name, steps] of [

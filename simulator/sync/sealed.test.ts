@@ -161,7 +161,8 @@ if (LONG) {
   });
 
   test("a guest that is started on a target in maintenance takes its unconfirmed clones along", async () => {
-    const outage = { 30: [power("node1"), power("node2")], 31: want("stopped"), 35: power("node2", true) };
+    // The guest has flushed its last write at this second, so the target keeps it.
+    const outage = { 31: [power("node1"), power("node2")], 32: want("stopped"), 35: power("node2", true) };
     const guest = withThird("Continue", { schedule: "daily" });
     const { start } = await play({ ...outage, 90: drain("node2"), 95: want("started") }, 120, { guest });
     assert.deepEqual(start, ["node3", 0]);
