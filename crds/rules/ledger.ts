@@ -32,11 +32,22 @@ export interface LedgerRun {
   readonly volumes?: readonly PlacedVolume[];
 }
 
+/** A user's decision to let one host continue while others are off. */
+export interface Waiver {
+  /** The nodes that were off. The guest's history on this host has no run on them after `afterRun`. */
+  readonly nodeNames: readonly string[];
+  readonly afterRun: number;
+  /** When the host continued, in ms by the API server's clock. */
+  readonly time: number;
+}
+
 /** A host's local record of one Guest, which survives an etcd restore. */
 export interface LedgerEntry {
   readonly uid: string;
   /** The guest's latest run. */
   readonly run?: LedgerRun;
+  /** Set while `run` is of this host alone, or predates the waiver. */
+  readonly waiver?: Waiver;
   /** The Guests that took over this one's disks, and relabelled them. `run` includes their runs. */
   readonly successors?: readonly { readonly uid: string; readonly name: string }[];
   /**
@@ -77,11 +88,21 @@ export function missingRun({ metadata, status }: Guest, entries: readonly Ledger
   const isErased = ({ name, moveCount, movedInRun }: MovedVolume) =>
     movedInRun === known && status?.volumes?.some((it) => it.name === name && (it.moveCount ?? 0) < moveCount);
   return entries
-    .flatMap(({ uid, run }) => (uid === metadata.uid && run ? run : []))
+    .flatMap(({ uid, run, waiver }) => (uid === metadata.uid && run ? unlessAbandoned(run, waiver, status) : []))
     .filter(
       ({ number, nodeName, moved }) => number > known || (nodeName === status?.lastNodeName && moved?.some(isErased)),
     )
     .sort((a, b) => b.number - a.number)[0];
+}
+
+/**
+ * Hosts that were confirmed off in turn can each have a history of the guest, and run numbers do not order those. If
+ * the Guest's began later, this returns a run that keeps it on its node, and ranks it above the abandoned `run`.
+ */
+function unlessAbandoned(run: LedgerRun, waiver: Waiver | undefined, status: Guest["status"]): LedgerRun {
+  const { lastNodeName: nodeName = "", startTime = "" } = status ?? {};
+  const hasDiverged = waiver?.nodeNames.includes(nodeName) && (status?.run?.number ?? 0) > waiver.afterRun;
+  return hasDiverged && Date.parse(startTime) > waiver.time ? { number: run.number + 1, nodeName } : run;
 }
 
 /**
@@ -147,11 +168,13 @@ export function parseLedger(annotation = "[]"): LedgerEntry[] {
 }
 
 function isEntry(value: unknown): value is LedgerEntry {
-  const { uid, run, successors = [], mirrorId = "", primaryEpoch = 0, spent = [] } = (value ?? {}) as LedgerEntry;
+  const entry = (value ?? {}) as LedgerEntry;
+  const { uid, run, waiver, successors = [], mirrorId = "", primaryEpoch = 0, spent = [] } = entry;
   const hasValidUids =
     Array.isArray(successors) && [uid, ...successors.map((one) => one?.uid)].every((one) => isText(one, 64));
   const hasValidMirror = isText(mirrorId, 64) && isCount(primaryEpoch) && Array.isArray(spent);
-  return hasValidUids && (run === undefined || isRun(run)) && hasValidMirror;
+  const hasValidWaiver = waiver === undefined || Array.isArray(waiver?.nodeNames);
+  return hasValidUids && (run === undefined || isRun(run)) && hasValidMirror && hasValidWaiver;
 }
 
 function isRun(run: LedgerEntry["run"]): boolean {

@@ -13,6 +13,7 @@ import {
   REPLICATION_JOBS,
 } from "../../crds/index.ts";
 import { LONG } from "../../lib/testing/long.ts";
+import { NAMESPACE } from "../cluster-objects.ts";
 import { makeWorld } from "../make-world.ts";
 import { parseScenario } from "../scenario.ts";
 
@@ -41,6 +42,13 @@ function worldOf({ hosts = THREE, guest = DAILY, steps, until, protection = fals
       end_time: until,
     }),
   );
+}
+
+function forgetPresence(disk) {
+  const path = `/var/lib/quorate/ledger/${NAMESPACE}.json`;
+  const { allPresentTime, ...ledger } = JSON.parse(disk.read(path));
+  assert.ok(allPresentTime);
+  disk.write(path, JSON.stringify(ledger));
 }
 
 /** @param planted a defect, and the rule that the same history must break with it */
@@ -117,16 +125,12 @@ describe("a guest that has moved since the backup of etcd", () => {
       assert.ok(times.length === 5 && !times.some((time) => time > "2026-01-01T00:01:00Z"), times.join());
     });
 
-  const ERASED_RUNS = {
-    "a failover": { 15: power(false, "node1") },
-    ...(LONG && {
-      "a confirmation": {
-        15: power(false, ...PAIR),
-        17: power(true, "node2"),
-        45: { op: "node.confirm-off", node: "node1" },
-      },
-    }),
+  const CONFIRMED = {
+    15: power(false, ...PAIR),
+    17: power(true, "node2"),
+    45: { op: "node.confirm-off", node: "node1" },
   };
+  const ERASED_RUNS = { "a failover": { 15: power(false, "node1") }, ...(LONG && { "a confirmation": CONFIRMED }) };
   for (const [cause, erased] of Object.entries(ERASED_RUNS))
     it(`does not fail over to the disks of an erased run after ${cause}, which a user has given up`, async () => {
       const steps = {
@@ -146,26 +150,31 @@ describe("a guest that has moved since the backup of etcd", () => {
       assert.equal(world.api.all(HA_RESOURCES)[0].status.state, "Recovery");
     });
 
-  if (LONG)
-    it("stays on its last disks, if it is stopped when a host returns that has started it twice in erased runs", async () => {
-      const want = (state) => ({ op: "service.want", service, state });
-      const steps = {
-        ...ERASED_RUNS["a confirmation"],
-        12: { op: "store.backup" },
-        70: want("stopped"),
-        80: want("started"),
-        90: power(false, "node2"),
-        92: [restore, power(true, "node1")],
-        150: want("stopped"),
-        160: power(true, "node2"),
-        200: want("started"),
-      };
-      const world = await worldOf({ hosts: PAIR, guest: { writes_every: 1, ...DAILY }, steps, until: 230 });
-      const events = await world.run();
-      assert.equal(world.recorder.violation, undefined);
-      const starts = events.flatMap(({ kind, node }) => (kind === "data.start" ? node : []));
-      assert.deepEqual(starts, ["node1", "node2", "node2", "node1", "node1"]);
-    });
+  /** A host that does not know for how long the other has been away skips the most run numbers. */
+  const LONG_APART = { node2: ["node2"], ...(LONG && { both: PAIR, neither: [] }) };
+  for (const [who, hosts] of Object.entries(LONG_APART))
+    for (const isRestarted of who === "both" ? [true, false] : [true])
+      it(`stays on its last disks when a host returns with ${isRestarted ? 2 : 1} erased runs (longest skip: ${who})`, async () => {
+        const want = (state) => ({ op: "service.want", service, state });
+        const steps = {
+          ...CONFIRMED,
+          12: { op: "store.backup" },
+          ...(isRestarted && { 60: want("stopped"), 70: want("started") }),
+          80: power(false, "node2"),
+          82: [restore, power(true, "node1")],
+          140: want("stopped"),
+          150: power(true, "node2"),
+          180: want("started"),
+        };
+        const world = await worldOf({ hosts: PAIR, guest: { writes_every: 1, ...DAILY }, steps, until: 195 });
+        world.time.at(16_000, () => hosts.map((host) => forgetPresence(world.host(host).disk)));
+        const events = await world.run();
+        assert.equal(world.recorder.violation, undefined);
+        const starts = events.flatMap(({ kind, node }) => (kind === "data.start" ? node : []));
+        assert.deepEqual(starts, ["node1", "node2", ...(isRestarted ? ["node2"] : []), "node1", "node1"]);
+        const runs = world.api.all(DISK_INVENTORIES).map(({ status }) => status.disks[0].run);
+        assert.ok(runs[0] > runs[1], runs.join());
+      });
 
   it("gets no empty disks if the backup predates its first start", async () => {
     const want = (state) => ({ op: "service.want", service, state });

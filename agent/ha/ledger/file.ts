@@ -33,6 +33,7 @@ const ENTRY = record({
   run: optional(
     record({ number: count, nodeName: text, moved: optional(list(MOVED)), volumes: optional(list(PLACED)) }),
   ),
+  waiver: optional(record({ nodeNames: list(text), afterRun: count, time: count })),
   successors: optional(list(record({ uid: text, name: text }))),
   mirrorId: optional(text),
   primaryEpoch: optional(count),

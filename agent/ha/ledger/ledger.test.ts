@@ -26,6 +26,7 @@ const released = (value) => guest({ annotations: { [WITHOUT_PEER_ANNOTATION]: va
 async function boot(files, ...revisions) {
   let guests = revisions.slice(0, 1);
   const ledger = new Ledger({
+    node: "n1",
     namespace: "lab",
     clock: new ManualClock(),
     log: { error: () => {} },
@@ -86,6 +87,42 @@ describe("the ledger", () => {
     const renamed = { metadata: { uid: "g2", name: "web2" }, status: { ...status, adoptedFrom: ["g1"] } };
     const entries = publishedBy(await boot({}, guest(), renamed, guest()));
     assert.deepEqual([missingRun(guest(), entries).number, missingSuccessors(guest(), entries)], [2, []]);
+  });
+
+  describe("of a host that has continued without n2", () => {
+    const ran = (lastNodeName, number, startTime = "2000-01-01T00:00:00Z") => ({
+      metadata: { uid: "g1", name: "web1" },
+      status: { lastNodeName, run: { number }, startTime },
+    });
+    const LATER = "2100-01-01T00:00:00Z";
+    /** The run that the host asks for, after it has seen the `runs` and etcd is restored to `restored`. */
+    async function correctionOf(restored, runs, absent = ["n2"]) {
+      const files = {};
+      const ledger = await boot(files, ran("n2", 5));
+      ledger.continueWithout(["n2"]);
+      ledger.setVerification("boot", absent);
+      await ledger.save();
+      await boot(files, ...runs);
+      return missingRun(restored, publishedBy(await boot(files, restored)));
+    }
+
+    it("ranks a later history on n2 above its own, also in a tie", async () => {
+      for (const number of [1006, 2000])
+        assert.deepEqual(await correctionOf(ran("n2", number, LATER), [ran("n1", 1999), ran("n1", 2000)]), {
+          number: 2001,
+          nodeName: "n2",
+        });
+    });
+
+    it("keeps its history if that began later, or includes the restored run", async () => {
+      const own = { number: 2000, nodeName: "n1" };
+      const restored = ran("n2", 1500, LATER);
+      assert.deepEqual(await correctionOf(ran("n2", 1500), [ran("n1", 2000)]), own);
+      assert.deepEqual(await correctionOf(ran("n2", 5, LATER), [ran("n1", 2000)]), own);
+      assert.deepEqual(await correctionOf(restored, [restored, ran("n1", 2000)]), own);
+      assert.deepEqual(await correctionOf(restored, [ran("n3", 1600), ran("n1", 2000)]), own);
+      assert.deepEqual(await correctionOf(restored, [ran("n1", 2000)], []), own);
+    });
   });
 
   it("remembers a mirror until a release that is not spent", async () => {
@@ -226,7 +263,7 @@ describe("after a boot, n1", () => {
         node: "n1",
         bootId: "b",
         clock: new ManualClock(),
-        ledger: { verification, setVerification: () => {}, skipRuns: () => {} },
+        ledger: { verification, setVerification: () => {}, continueWithout: () => {} },
         caches: { nodes: () => nodes, cluster: () => cluster, guests: () => [] },
         members: () => members,
       });
