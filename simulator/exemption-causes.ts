@@ -43,6 +43,8 @@ export interface Case {
 export const KNOWN_MS = 15_000;
 /** How long a guest waits for an earlier one in the start order, or for its synchronous target. */
 export const GRACE_MS = 120_000;
+/** The time limit of a final sync. */
+export const FINAL_SYNC_MS = 60_000;
 /** Statuses count whole seconds. */
 export const ROUNDED_MS = 1000;
 
@@ -226,6 +228,17 @@ export function isPartlyRestored({ subject, world, ops }: Case): boolean {
     .all(BACKUPS)
     .some(({ spec, status }) => spec.guestName === subject && status?.phase === "Completed");
   return !ops.slice(fault).some(({ op }) => op === "repair") || isRepeating || !hasBackup;
+}
+
+/** Whether a slow link held the guest's stream up until the final sync's time limit, or another target had all writes. */
+export function isLinkTooSlow({ subject, details: { node, target, stoppedMsAgo }, world }: Case): boolean {
+  const { volumes = [], newest } = world.disks.writers.get(subject) ?? {};
+  const wasHeldUp = (afterMs: number) =>
+    world.disks.transfers
+      .heldUp(String(node), world.time.now - Number(stoppedMsAgo) + afterMs)
+      .some((stream) => stream.target === target && stream.vmid === volumes[0]?.vmid);
+  const hasWrites = (other: string) => other !== node && world.disks.at(other).startable(volumes)?.content === newest;
+  return wasHeldUp(world.names.some(hasWrites) ? 0 : FINAL_SYNC_MS - 2 * ROUNDED_MS);
 }
 
 /** Whether a shutdown aborted this target's final sync, after it had as long again as a target with all writes. */

@@ -93,6 +93,20 @@ test("a hidden loss is found although the controllers had just restarted", async
   assert.equal(events.find((event) => event.class === "violation")?.kind, "data.loss-not-shown");
 });
 
+test("a slow link excuses a missed final sync only if that has used up its time", async () => {
+  const reason = async (seconds: number, defect?: string) => {
+    const steps = {
+      19: [{ op: "transfer.link", node: "n2", seconds }],
+      20: [{ op: "node.shutdown", node: "n1" }],
+    };
+    const guest = { volumes: 1, writes_every: 1, jobs: { n2: { schedule: "daily" } } };
+    const events = await play(guest, steps, defect ? 30 : 90, defect);
+    return events.find(({ kind }) => kind === "data.not-sent").because;
+  };
+  assert.equal(await reason(100), EXEMPTIONS["link-too-slow"].because);
+  assert.equal(await reason(4, "no-last-difference"), undefined);
+});
+
 test("an early step runs right after the failover on its episode's host, and advances later steps", async () => {
   const power = { op: "node.power", node: "$host", service: "s100", episode: 1 };
   const steps = { 20: [{ ...power, on: false }], 200: [{ ...power, on: true, early: true }], 203: [{ op: "delay" }] };

@@ -21,6 +21,7 @@ import {
   hasStartedSinceFence,
   interruptedFailover,
   isAmbiguous,
+  isLinkTooSlow,
   isPartlyRestored,
   isSlowerTarget,
   isUnguarded,
@@ -279,10 +280,16 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
   },
   "transfer-impossible": {
     rules: /^data\.not-sent/,
-    because: "the source, the target or the link between them had a fault",
+    because: "the source, the target or the link between them was down",
     see: "how-to/replication.md#failed-runs",
     applies: ({ details: { node, target, withinMs }, health }) =>
       !health.canSend(String(node), String(target), Number(withinMs)),
+  },
+  "link-too-slow": {
+    rules: /^data\.not-sent/,
+    because: "a slow link held the final sync up until its time limit, or until another target had the last writes",
+    see: "internals/design-notes.md#final-sync",
+    applies: isLinkTooSlow,
   },
   "slower-target": {
     rules: /^data\.not-sent/,

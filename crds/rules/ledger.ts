@@ -101,8 +101,8 @@ export function missingRun({ metadata, status }: Guest, entries: readonly Ledger
  */
 function unlessAbandoned(run: LedgerRun, waiver: Waiver | undefined, status: Guest["status"]): LedgerRun {
   const { lastNodeName: nodeName = "", startTime = "" } = status ?? {};
-  const hasDiverged = waiver?.nodeNames.includes(nodeName) && (status?.run?.number ?? 0) > waiver.afterRun;
-  return hasDiverged && Date.parse(startTime) > waiver.time ? { number: run.number + 1, nodeName } : run;
+  if (!waiver?.nodeNames.includes(nodeName) || (status?.run?.number ?? 0) <= waiver.afterRun) return run;
+  return Date.parse(startTime) > waiver.time ? { number: run.number + 1, nodeName } : run;
 }
 
 /**

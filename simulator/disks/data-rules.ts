@@ -36,7 +36,7 @@ import {
   syncJobOf,
 } from "../../crds/index.ts";
 import type { StoreWrite } from "../api/memory-api.ts";
-import { isAdopted, NAMESPACE } from "../cluster-objects.ts";
+import { NAMESPACE } from "../cluster-objects.ts";
 import { nodesByAffinity } from "../eligible-nodes.ts";
 import { KNOWN_MS, ROUNDED_MS } from "../exemption-causes.ts";
 import type { Judge } from "../judge.ts";
@@ -48,16 +48,13 @@ import type { DiskObserver, Writer } from "./disks.ts";
 import type { Health } from "./health.ts";
 import { heldBack } from "./held-back.ts";
 import { LastRuns } from "./last-runs.ts";
+import { LastWrites } from "./last-writes.ts";
 import type { Pool } from "./pool.ts";
 import { type Content, includes, missingSpan, numberOf } from "./records.ts";
 import { Removals } from "./removals.ts";
 import { pendingFailover, ShownLosses } from "./shown-losses.ts";
 import { TrueReports } from "./true-reports.ts";
 
-/** A failed replication run delays the next one by up to this long. */
-const RETRY_MS = 25_000;
-/** The deadline for replicating a guest's last writes after it has stopped. */
-const SOON_MS = 15_000;
 /** How soon a guest with usable data must start, counted from the last fault or repair of a host or pool. */
 const STARTS_WITHIN_MS = 70_000;
 /** Extra time allowed for a guest's start while a pool has failed, because agents report that only after a minute. */
@@ -68,16 +65,6 @@ const LONGEST_BACKOFF_MS = 320_000;
 interface Holder {
   readonly node: string;
   readonly content: Content;
-}
-
-/** An orderly stop of a guest, and the nodes to which its last writes must be replicated. */
-interface End extends Holder {
-  /** The names of the volumes at the stop. One that the next start creates has none of those writes. */
-  readonly volumeNames: readonly string[];
-  readonly stoppedAt: number;
-  /** When the deadline began: at the stop, unless an etcd restore or a missing adoption has postponed it. */
-  readonly at: number;
-  readonly targets: readonly string[];
 }
 
 /**
@@ -101,7 +88,7 @@ export class DataRules implements DiskObserver {
   readonly #copies: UsableCopies | undefined;
   readonly #sync: SyncRules;
   readonly #runs: LastRuns;
-  readonly #ends = new Map<Writer, End>();
+  readonly #lastWrites: LastWrites;
   /** The guests that should run but are down. Their start deadline counts from `since`, which each fault resets. */
   readonly #down = new Map<
     Writer,
@@ -121,6 +108,7 @@ export class DataRules implements DiskObserver {
     this.#removals = new Removals(world);
     this.health = health;
     this.#runs = new LastRuns(world, health);
+    this.#lastWrites = new LastWrites(world, health, judge);
     this.losses = new ShownLosses(world, health, judge);
     this.#reports = new TrueReports(world, this.health);
     if (world.scenario.cluster.movesVolumes) this.#copies = new UsableCopies(world);
@@ -136,15 +124,7 @@ export class DataRules implements DiskObserver {
       for (const wrong of this.#reports.compare(guest)) this.#judge.check("data.wrong-report", guest.name, wrong);
       for (const late of heldBack(guest, this.#world, this.health))
         this.#judge.check("data.held-back", guest.name, late);
-      // A standby runs no jobs, and a quick failback must not revive their deadline.
-      const mirror = this.#world.api.peek(GUEST_MIRRORS, { namespace: NAMESPACE, name: guest.name });
-      if (mirror?.status?.role === "Standby" && this.#world.isAtPeer(guest.name)) this.#ends.delete(guest);
-      const end = this.#ends.get(guest);
-      if (end === undefined) continue;
-      // Stopped guests are replicated only once an etcd restore is settled, and the Cluster is adopted.
-      if (this.health.reportsRestore(end.node) || !isAdopted(this.#world.api))
-        this.#ends.set(guest, { ...end, at: this.#world.time.now });
-      else if (this.#world.time.now - end.at >= SOON_MS) this.#requireSent(guest, end);
+      this.#lastWrites.check(guest);
     }
   }
 
@@ -172,7 +152,7 @@ export class DataRules implements DiskObserver {
   }
 
   starts(guest: Writer, node: string): void {
-    this.#ends.delete(guest);
+    this.#lastWrites.starts(guest);
     this.health.check();
     const { name, newest } = guest;
     const { content } = this.#world.disks.opened(name, node).startable(guest.volumes) ?? {};
@@ -245,21 +225,7 @@ export class DataRules implements DiskObserver {
   }
 
   stopped(guest: Writer, node: string): void {
-    const { api, disks, time } = this.#world;
-    const hasBase = (target: string) =>
-      guest.volumes.every((id) => {
-        const { replicaOf, snapshots } = disks.at(target).find(id) ?? {};
-        const own = disks.opened(guest.name, node).find(id)?.snapshots ?? [];
-        return replicaOf !== undefined && own.some((snapshot) => snapshot.id === snapshots?.at(-1)?.id);
-      });
-    const { targetNodeName } = this.#resource(guest)?.status ?? {};
-    const targets = api
-      .all(REPLICATION_JOBS)
-      .filter(({ spec }) => spec.guestName === guest.name && targetNodeName === undefined)
-      .map(({ status }) => status?.targetNodeName ?? node)
-      .filter((target) => target !== node && hasBase(target));
-    const volumeNames = guest.volumes.map(({ volume }) => volume);
-    this.#ends.set(guest, { node, content: guest.newest, volumeNames, stoppedAt: time.now, at: time.now, targets });
+    this.#lastWrites.stopped(guest, node, this.#resource(guest));
   }
 
   written({ type, before, after }: StoreWrite): void {
@@ -318,9 +284,8 @@ export class DataRules implements DiskObserver {
     }
   }
 
-  /** Checks that a host replicated its guests' last writes before it powers off in an orderly shutdown. */
   goesDown(node: string): void {
-    for (const [guest, end] of this.#ends) if (end.node === node) this.#requireSent(guest, end);
+    this.#lastWrites.goesDown(node);
   }
 
   lacksDisks({ name }: Writer, node: string): void {
@@ -452,35 +417,6 @@ export class DataRules implements DiskObserver {
     const lateMs = time.now - known.since - limit;
     const hadFault = !isDisarmed && lateMs <= 0;
     this.#judge.check("data.unused", guest.name, time.now - known.downSince > limit && { ...shown, hadFault, lateMs });
-  }
-
-  #requireSent(guest: Writer, { node, content, volumeNames, stoppedAt, at, targets }: End): void {
-    this.#ends.delete(guest);
-    const { api, disks, time } = this.#world;
-    // While a restore is unsettled, only the attempt at the stop itself can have sent the writes.
-    const withinMs = time.now - (this.health.reportsRestore(node) ? stoppedAt : at) + RETRY_MS;
-    const jobs = api.all(REPLICATION_JOBS).filter(({ metadata }) => metadata.deletionTimestamp === undefined);
-    // Require a stopped guest's last writes to be replicated only while this site is still its primary.
-    if (!this.#world.isPrimary(guest.name)) return;
-    const written = guest.volumes.filter(({ volume }) => volumeNames.includes(volume));
-    for (const target of targets) {
-      const hasJob = jobs.some(
-        ({ spec, status }) => spec.guestName === guest.name && status?.targetNodeName === target,
-      );
-      const isRemoved = this.#world.corosync.loaded(node)?.config.nodes.every(({ name }) => name !== target);
-      if (!hasJob || isRemoved) continue;
-      const has = disks.at(target).startable(written)?.content;
-      const shown = {
-        node,
-        target,
-        has: numberOf(has),
-        newest: numberOf(content),
-        withinMs,
-        stoppedMsAgo: time.now - stoppedAt,
-      };
-      // The copy must hold the guest's data as of its stop, or the snapshot or backup that was restored since then.
-      this.#judge.check("data.not-sent", guest.name, has !== content && has !== guest.newest && shown);
-    }
   }
 
   #resource({ name }: Pick<Writer, "name">): AnyResource | undefined {

@@ -273,7 +273,7 @@ export class Health {
   /** Whether both hosts and the network between them have worked for the last `ms`. */
   canSend(from: string, to: string, ms: number): boolean {
     const works = (node: string) => this.serves(node, ms) && this.#isWell(`cable ${node}`, ms);
-    return works(from) && works(to) && this.getsDifferences(to, ms);
+    return works(from) && works(to);
   }
 
   #isWell(part: string, ms: number): boolean {

@@ -53,7 +53,8 @@ const endReplication: Motif = ({ nodes }) => [
 ];
 const newDisks = once("pool.mend", ({ node }) => ({ node, empty: true }));
 const deadLink = outage(down("transfer.link"), 150);
-const slowLink = outage((node, isOver) => ({ op: "transfer.link", node, ...(!isOver && { seconds: 100 }) }), 150);
+const slowLink = (seconds: number) =>
+  outage((node, isOver) => ({ op: "transfer.link", node, ...(!isOver && { seconds }) }), 150);
 const poolLost = drawn(({ random }) =>
   outage(
     (node, isOver) => (isOver ? { op: "pool.mend", node, empty: random.chance(0.6) } : { op: "pool.lose", node }),
@@ -74,7 +75,7 @@ export const COPIES = [
   followed(oneOf(copy(run), on("$spare", run)), host(powerCycle)),
   followed(copy(run), within(copy(deadLink), host(isolation, shutdown))),
   followed(copy(move), copy(powerCycle, isolation, poolLost), followed(host(move), host(powerCycle))),
-  within(copy(slowLink), followed(copy(run), hostEnds, move)),
+  within(copy(slowLink(100)), followed(copy(run), hostEnds, move)),
   within(copy(maintenance), followed(copy(run), followed(host(powerCycle), on("$spare", powerCycle)))),
   later(host(clockStep), during(deadLink, hostEnds)),
   oneOf(later(host(newDisks), endReplication), during(host(poolLost), endReplication, deleteJob)),
@@ -163,4 +164,9 @@ export const PROTECTION = [
     once("backup.restore"),
   ),
   oneOf(once("guest.hang"), once("guest.shutdown")),
+  // Another operation arrives during a final sync that has time to finish.
+  within(
+    together(once("snapshot.take"), copy(slowLink(4))),
+    within(host(shutdown, isolation), once("snapshot.restore"), once("snapshot.take"), once("backup.take"), copy(run)),
+  ),
 ];

@@ -1,0 +1,107 @@
+/** The invariant data.not-sent: after a guest's orderly stop, each healthy replication target has its last writes. */
+import { type AnyResource, GUEST_MIRRORS, REPLICATION_JOBS } from "../../crds/index.ts";
+import { isAdopted, NAMESPACE } from "../cluster-objects.ts";
+import { FINAL_SYNC_MS } from "../exemption-causes.ts";
+import type { Judge } from "../judge.ts";
+import type { Stage } from "../stage.ts";
+import type { Writer } from "./disks.ts";
+import type { Health } from "./health.ts";
+import { type Content, numberOf } from "./records.ts";
+
+/** How long before the stop a fault may end and still fail the final sync: agents need a moment to reconnect. */
+const RECONNECT_MS = 5_000;
+/** The deadline for replicating a guest's last writes after it has stopped. A slow link extends it. */
+const SOON_MS = 15_000;
+
+/** An orderly stop of a guest, and the nodes to which its last writes must be replicated. */
+interface Stop {
+  readonly node: string;
+  readonly content: Content;
+  /** The names of the volumes at the stop. One that the next start creates has none of those writes. */
+  readonly volumeNames: readonly string[];
+  readonly stoppedAt: number;
+  /** When the deadline began: at the stop, unless an etcd restore or a missing adoption has postponed it. */
+  at: number;
+  /** The targets that are still to be judged. */
+  readonly targets: Set<string>;
+}
+
+export class LastWrites {
+  readonly #world: Stage;
+  readonly #health: Health;
+  readonly #judge: Judge;
+  readonly #stops = new Map<Writer, Stop>();
+
+  constructor(world: Stage, health: Health, judge: Judge) {
+    this.#world = world;
+    this.#health = health;
+    this.#judge = judge;
+  }
+
+  starts(guest: Writer): void {
+    this.#stops.delete(guest);
+  }
+
+  stopped(guest: Writer, node: string, resource: AnyResource | undefined): void {
+    const { api, disks, time } = this.#world;
+    const hasBase = (target: string) =>
+      guest.volumes.every((id) => {
+        const { replicaOf, snapshots } = disks.at(target).find(id) ?? {};
+        const own = disks.opened(guest.name, node).find(id)?.snapshots ?? [];
+        return replicaOf !== undefined && own.some((snapshot) => snapshot.id === snapshots?.at(-1)?.id);
+      });
+    const targets = api
+      .all(REPLICATION_JOBS)
+      .filter(({ spec }) => spec.guestName === guest.name && resource?.status?.targetNodeName === undefined)
+      .map(({ status }) => status?.targetNodeName ?? node)
+      .filter((target) => target !== node && hasBase(target));
+    const volumeNames = guest.volumes.map(({ volume }) => volume);
+    const times = { stoppedAt: time.now, at: time.now };
+    this.#stops.set(guest, { node, content: guest.newest, volumeNames, ...times, targets: new Set(targets) });
+  }
+
+  check(guest: Writer): void {
+    const { api, time } = this.#world;
+    // A standby runs no jobs, and a quick failback must not revive their deadline.
+    const mirror = api.peek(GUEST_MIRRORS, { namespace: NAMESPACE, name: guest.name });
+    if (mirror?.status?.role === "Standby" && this.#world.isAtPeer(guest.name)) this.#stops.delete(guest);
+    const stop = this.#stops.get(guest);
+    if (!stop?.targets.size) return;
+    // Stopped guests are replicated only once an etcd restore is settled, and the Cluster is adopted.
+    if (this.#health.reportsRestore(stop.node) || !isAdopted(api)) stop.at = time.now;
+    const wasFast = (target: string) => this.#health.getsDifferences(target, time.now - stop.stoppedAt);
+    const isDue = (target: string) => time.now - stop.at >= SOON_MS + (wasFast(target) ? 0 : FINAL_SYNC_MS);
+    for (const target of stop.targets) if (isDue(target)) this.#requireSent(guest, stop, target);
+  }
+
+  /** Checks that a host replicated its guests' last writes before it powers off in an orderly shutdown. */
+  goesDown(node: string): void {
+    for (const [guest, stop] of this.#stops)
+      if (stop.node === node) for (const target of stop.targets) this.#requireSent(guest, stop, target);
+  }
+
+  #requireSent(guest: Writer, { node, content, volumeNames, stoppedAt, at, targets }: Stop, target: string): void {
+    targets.delete(target);
+    const { api, corosync, disks, time } = this.#world;
+    const hasJob = api
+      .all(REPLICATION_JOBS)
+      .some(
+        ({ metadata, spec, status }) =>
+          !metadata.deletionTimestamp && spec.guestName === guest.name && status?.targetNodeName === target,
+      );
+    const isRemoved = corosync.loaded(node)?.config.nodes.every(({ name }) => name !== target);
+    if (!hasJob || isRemoved || !this.#world.isPrimary(guest.name)) return;
+    const has = disks.at(target).startable(guest.volumes.filter(({ volume }) => volumeNames.includes(volume)))?.content;
+    const shown = {
+      node,
+      target,
+      has: numberOf(has),
+      newest: numberOf(content),
+      // While a restore is unsettled, only the attempt at the stop itself can have sent the writes.
+      withinMs: time.now - (this.#health.reportsRestore(node) ? stoppedAt : at) + RECONNECT_MS,
+      stoppedMsAgo: time.now - stoppedAt,
+    };
+    // The copy must hold the guest's data as of its stop, or the snapshot or backup that was restored since then.
+    this.#judge.check("data.not-sent", guest.name, has !== content && has !== guest.newest && shown);
+  }
+}
