@@ -91,6 +91,7 @@ export class Migrations {
 
   /**
    * Returns the CRM's input with `forcedTo` (the target node) set for each guest whose forced Migration may proceed.
+   * `isForced` lasts until the guest starts, so that newer data do not overrule the user's choice.
    */
   steer(facts: ForceFacts): CrmView {
     let { view } = facts;

@@ -108,10 +108,15 @@ export class Results {
 
   /** The guest's last write, or at a former primary the last that it has: it cannot save its peer's writes. */
   #newestAtSite(name: string): Content {
+    const { newest, volumes: [first] = [] } = this.#world.disks.writers.get(name) ?? {};
+    const disks = this.#disksOnNodeOf(name);
+    return first && disks && this.#world.isAtPeer(name) ? disks.find(first)?.content : newest;
+  }
+
+  #disksOnNodeOf(name: string) {
     const { api, disks, nodes } = this.#world;
-    const { newest, volumes: [first] = [] } = disks.writers.get(name) ?? {};
     const node = api.peek(GUESTS, { namespace: NAMESPACE, name })?.status?.nodeName ?? "";
-    return first && nodes.has(node) && this.#world.isAtPeer(name) ? disks.at(node).find(first)?.content : newest;
+    return nodes.has(node) ? disks.at(node) : undefined;
   }
 
   #snapshotReady({ metadata, spec, status = {} }: GuestSnapshot, newest: Content): void {
@@ -147,9 +152,7 @@ export class Results {
    * earlier write that survives on the guest's node.
    */
   #survivor(guest: string, record: Content): number {
-    const { api, disks, nodes } = this.#world;
-    const node = api.peek(GUESTS, { namespace: NAMESPACE, name: guest })?.status?.nodeName ?? "";
-    const held = nodes.has(node) ? disks.at(node).startable(disks.writers.get(guest)?.volumes ?? []) : undefined;
+    const held = this.#disksOnNodeOf(guest)?.startable(this.#world.disks.writers.get(guest)?.volumes ?? []);
     let survivor = record;
     while (held && survivor && !includes(held.content, survivor)) survivor = survivor.previous;
     return numberOf(survivor);

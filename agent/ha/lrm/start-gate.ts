@@ -171,7 +171,8 @@ export class StartGate {
 
   /**
    * Refuses to start a guest from its local copy if the node where it last ran, which has newer data, is back. Applies
-   * only to a start first tried before an etcd restore was ruled out. @throws QuorateError WrongData
+   * only to a start first tried before an etcd restore was ruled out: that node's return ends the wait, before the CRM
+   * has its report and can withdraw the command. @throws QuorateError WrongData
    */
   #reconsiderCopy({ metadata: { name }, status }: Guest, command: string, leases: readonly LeaseFact[]): void {
     const { node, clock, members } = this.#options;

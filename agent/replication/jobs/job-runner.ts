@@ -122,8 +122,8 @@ export class JobRunner {
   }
 
   /**
-   * Sends the last writes of a guest that has just stopped here. Cancels the job's current replication run, and ignores
-   * its bandwidth limit. Resolves when the outcome is in the job's status.
+   * Sends the last writes of a guest that has just stopped here. Cancels the job's current run, unless that is a final
+   * sync too, and ignores its bandwidth limit. Resolves when the outcome is in the job's status.
    * @param onRecorded called once the target has all data and the job's status shows it
    */
   async runFinalSync(job: ReplicationJob, signal: AbortSignal, onRecorded?: () => void): Promise<void> {

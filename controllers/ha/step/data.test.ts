@@ -160,6 +160,19 @@ describe("a guest whose node is lost", () => {
   });
 });
 
+describe("a guest whose start from a copy is delayed until newer data return", () => {
+  const command = { uid: "first", data: { sequence: minute } };
+  const commandOf = (change) =>
+    after(
+      { dataTimes: { n1: minute, n2: hour }, running: false, ...change },
+      { nodes: { n1: node() }, record: { command } },
+    ).command;
+
+  it("loses the permission to use the copy", () => assert.equal(commandOf({}).data?.sequence, undefined));
+  it("keeps it if a forced Migration has accepted that copy", () =>
+    assert.deepEqual(commandOf({ isForced: true }), command));
+});
+
 describe("a guest whose only usable copy is on a node that cannot run it", () => {
   const given = { dataTimes: { n1: 0, n2: 0, n3: hour }, unfitNodes: ["n3"], oldestData: hour };
 
