@@ -2600,6 +2600,10 @@ spec:
                       type: string
                       maxLength: 1024
                       description: Details of the reason. With InSync, a warning about the storages.
+                historyTime:
+                  type: string
+                  format: date-time
+                  description: When a node last began to write the guest's disks, by the API server's clock. It only increases, and decides between two histories of the guest after an etcd restore.
                 reservedRun:
                   type: integer
                   format: int64

@@ -3844,6 +3844,11 @@ export interface GuestStatus {
    */
   synchronous?: SyncRecord;
   /**
+   * When a node last began to write the guest's disks, by the API server's clock. It only increases, and decides between
+   * two histories of the guest after an etcd restore.
+   */
+  historyTime?: string;
+  /**
    * The run number that the last live migration set aside for its target, which begins that run without the API server.
    */
   reservedRun?: number;

@@ -45,6 +45,8 @@ export const KNOWN_MS = 15_000;
 export const GRACE_MS = 120_000;
 /** The time limit of a final sync. */
 export const FINAL_SYNC_MS = 60_000;
+/** The least time that a final sync gives its other targets, less the interval at which a slow stream is sampled. */
+const SLOWER_TARGET_MS = 1_500;
 /** Statuses count whole seconds. */
 export const ROUNDED_MS = 1000;
 
@@ -236,9 +238,9 @@ export function isLinkTooSlow({ subject, details: { node, target, stoppedMsAgo }
   const wasHeldUp = (afterMs: number) =>
     world.disks.transfers
       .heldUp(String(node), world.time.now - Number(stoppedMsAgo) + afterMs)
-      .some((stream) => stream.target === target && stream.vmid === volumes[0]?.vmid);
+      .some((stream) => stream.isIncremental && stream.target === target && stream.vmid === volumes[0]?.vmid);
   const hasWrites = (other: string) => other !== node && world.disks.at(other).startable(volumes)?.content === newest;
-  return wasHeldUp(world.names.some(hasWrites) ? 0 : FINAL_SYNC_MS - 2 * ROUNDED_MS);
+  return wasHeldUp(world.names.some(hasWrites) ? SLOWER_TARGET_MS : FINAL_SYNC_MS - 2 * ROUNDED_MS);
 }
 
 /** Whether a shutdown aborted this target's final sync, after it had as long again as a target with all writes. */

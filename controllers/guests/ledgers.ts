@@ -51,7 +51,8 @@ function entriesIn(lease: Lease | undefined): LedgerEntry[] {
 function comparedFields(guest: Guest): string {
   const { metadata, status } = guest;
   const mirror = [metadata.annotations?.[MIRROR_ANNOTATION], releasesOf(guest)];
-  return JSON.stringify([metadata.uid, status?.adoptedFrom, status?.run?.number, hadDisks(guest), mirror]);
+  const run = [status?.run?.number, status?.historyTime, status?.lastNodeName];
+  return JSON.stringify([metadata.uid, status?.adoptedFrom, run, hadDisks(guest), mirror]);
 }
 
 /**
@@ -73,7 +74,8 @@ function repair(guest: Guest, entries: readonly LedgerEntry[], guests: readonly 
     if (!hadDisks(guest) && volumesOf(guest).length > 0) return markProvisioned(guest);
     const startTime = guest.status?.startTime ?? null;
     const volumes = listedVolumes(guest, run)?.map((volume) => withMove(withNode(volume, run), run));
-    const status = { lastNodeName: run.nodeName, run: { number: run.number, startTime }, ...(volumes && { volumes }) };
+    const { nodeName: lastNodeName, number, historyTime = null } = run;
+    const status = { lastNodeName, run: { number, startTime }, historyTime, ...(volumes && { volumes }) };
     return patch(GUESTS, guest.metadata, { metadata: { uid, resourceVersion }, status }, MANAGERS.guests, "status");
   }
   const mirrorId = missingMirror(guest, entries);

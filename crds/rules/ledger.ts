@@ -26,19 +26,12 @@ export interface LedgerRun {
   readonly number: number;
   /** The node with the guest's disks. */
   readonly nodeName: string;
+  /** The Guest's `status.historyTime` in this run. */
+  readonly historyTime?: string;
   /** The volumes that were moved to another storage. */
   readonly moved?: readonly MovedVolume[];
   /** The volumes in the Guest's status. A removed one names the node where its disk stayed. */
   readonly volumes?: readonly PlacedVolume[];
-}
-
-/** A user's decision to let one host continue while others are off. */
-export interface Waiver {
-  /** The nodes that were off. The guest's history on this host has no run on them after `afterRun`. */
-  readonly nodeNames: readonly string[];
-  readonly afterRun: number;
-  /** When the host continued, in ms by the API server's clock. */
-  readonly time: number;
 }
 
 /** A host's local record of one Guest, which survives an etcd restore. */
@@ -46,8 +39,6 @@ export interface LedgerEntry {
   readonly uid: string;
   /** The guest's latest run. */
   readonly run?: LedgerRun;
-  /** Set while `run` is of this host alone, or predates the waiver. */
-  readonly waiver?: Waiver;
   /** The Guests that took over this one's disks, and relabelled them. `run` includes their runs. */
   readonly successors?: readonly { readonly uid: string; readonly name: string }[];
   /**
@@ -88,7 +79,7 @@ export function missingRun({ metadata, status }: Guest, entries: readonly Ledger
   const isErased = ({ name, moveCount, movedInRun }: MovedVolume) =>
     movedInRun === known && status?.volumes?.some((it) => it.name === name && (it.moveCount ?? 0) < moveCount);
   return entries
-    .flatMap(({ uid, run, waiver }) => (uid === metadata.uid && run ? unlessAbandoned(run, waiver, status) : []))
+    .flatMap(({ uid, run }) => (uid === metadata.uid && run ? laterHistory(run, status) : []))
     .filter(
       ({ number, nodeName, moved }) => number > known || (nodeName === status?.lastNodeName && moved?.some(isErased)),
     )
@@ -96,13 +87,15 @@ export function missingRun({ metadata, status }: Guest, entries: readonly Ledger
 }
 
 /**
- * Hosts that were confirmed off in turn can each have a history of the guest, and run numbers do not order those. If
- * the Guest's began later, this returns a run that keeps it on its node, and ranks it above the abandoned `run`.
+ * An etcd restore that hides a run from all present hosts forks the guest's history, and run numbers do not order the
+ * branches. This returns the last run of the later branch, with a number that ranks its disks above the other's.
+ * Within one branch, times and numbers increase together, whatever the clocks do.
  */
-function unlessAbandoned(run: LedgerRun, waiver: Waiver | undefined, status: Guest["status"]): LedgerRun {
-  const { lastNodeName: nodeName = "", startTime = "" } = status ?? {};
-  if (!waiver?.nodeNames.includes(nodeName) || (status?.run?.number ?? 0) <= waiver.afterRun) return run;
-  return Date.parse(startTime) > waiver.time ? { number: run.number + 1, nodeName } : run;
+function laterHistory(run: LedgerRun, status: Guest["status"]): LedgerRun {
+  const { lastNodeName: nodeName = "", historyTime = "", run: known } = status ?? {};
+  const lead = Date.parse(run.historyTime ?? "") - Date.parse(historyTime);
+  if (lead > 0) return { ...run, number: Math.max(run.number, (known?.number ?? 0) + 1) };
+  return lead < 0 && run.nodeName !== nodeName ? { number: run.number + 1, nodeName, historyTime } : run;
 }
 
 /**
@@ -168,24 +161,23 @@ export function parseLedger(annotation = "[]"): LedgerEntry[] {
 }
 
 function isEntry(value: unknown): value is LedgerEntry {
-  const entry = (value ?? {}) as LedgerEntry;
-  const { uid, run, waiver, successors = [], mirrorId = "", primaryEpoch = 0, spent = [] } = entry;
+  const { uid, run, successors = [], mirrorId = "", primaryEpoch = 0, spent = [] } = (value ?? {}) as LedgerEntry;
   const hasValidUids =
     Array.isArray(successors) && [uid, ...successors.map((one) => one?.uid)].every((one) => isText(one, 64));
   const hasValidMirror = isText(mirrorId, 64) && isCount(primaryEpoch) && Array.isArray(spent);
-  const hasValidWaiver = waiver === undefined || Array.isArray(waiver?.nodeNames);
-  return hasValidUids && (run === undefined || isRun(run)) && hasValidMirror && hasValidWaiver;
+  return hasValidUids && (run === undefined || isRun(run)) && hasValidMirror;
 }
 
 function isRun(run: LedgerEntry["run"]): boolean {
-  const { number, nodeName, moved = [], volumes = [] } = run ?? {};
+  const { number, nodeName, historyTime, moved = [], volumes = [] } = run ?? {};
   const isMove = (one?: MovedVolume) =>
     isText(one?.storageName, 40) && [one?.moveCount, one?.movedInRun].every(isCount);
   const isPlaced = (one?: PlacedVolume) =>
     isText(one?.name, 63) && isText(one?.lastNodeName ?? "", 63) && (one?.detached ?? true) === true;
   const hasValidVolumes =
     Array.isArray(moved) && moved.every(isMove) && Array.isArray(volumes) && volumes.every(isPlaced);
-  return isCount(number) && isText(nodeName, 63) && hasValidVolumes;
+  const hasValidTime = historyTime === undefined || new Date(historyTime).toJSON()?.replace(".000", "") === historyTime;
+  return isCount(number) && isText(nodeName, 63) && hasValidTime && hasValidVolumes;
 }
 
 const isText = (value: unknown, longest: number) => typeof value === "string" && value.length <= longest;

@@ -150,31 +150,53 @@ describe("a guest that has moved since the backup of etcd", () => {
       assert.equal(world.api.all(HA_RESOURCES)[0].status.state, "Recovery");
     });
 
-  /** A host that does not know for how long the other has been away skips the most run numbers. */
-  const LONG_APART = { node2: ["node2"], ...(LONG && { both: PAIR, neither: [] }) };
-  for (const [who, hosts] of Object.entries(LONG_APART))
-    for (const isRestarted of who === "both" ? [true, false] : [true])
-      it(`stays on its last disks when a host returns with ${isRestarted ? 2 : 1} erased runs (longest skip: ${who})`, async () => {
-        const want = (state) => ({ op: "service.want", service, state });
-        const steps = {
-          ...CONFIRMED,
-          12: { op: "store.backup" },
-          ...(isRestarted && { 60: want("stopped"), 70: want("started") }),
-          80: power(false, "node2"),
-          82: [restore, power(true, "node1")],
-          140: want("stopped"),
-          150: power(true, "node2"),
-          180: want("started"),
-        };
-        const world = await worldOf({ hosts: PAIR, guest: { writes_every: 1, ...DAILY }, steps, until: 195 });
-        world.time.at(16_000, () => hosts.map((host) => forgetPresence(world.host(host).disk)));
-        const events = await world.run();
+  describe("and has run on node2 and then on node1, each without the other", () => {
+    const want = (state) => ({ op: "service.want", service, state });
+    const IN_TURN = { ...CONFIRMED, 12: MOVED[20], 80: power(false, "node2"), 82: [restore, power(true, "node1")] };
+    const RETURNS = { 140: want("stopped"), 150: power(true, "node2"), 180: want("started") };
+    const AGAIN = { 140: power(false, "node1"), 142: [restore, power(true, ...PAIR)] };
+    const HISTORIES = {
+      "node2 returns": { steps: RETURNS },
+      ...(LONG && {
+        "node2 returns with an equal number": { steps: RETURNS, longApart: PAIR },
+        "node2 returns after two starts": {
+          steps: { ...RETURNS, 60: want("stopped"), 70: want("started") },
+          longApart: [],
+        },
+        "another restore erases both": { steps: AGAIN },
+        "another restore erases both, and node1 boots last": {
+          steps: { ...AGAIN, 142: [restore, power(true, "node2")], 155: power(true, "node1") },
+        },
+      }),
+    };
+    for (const [when, { steps, longApart = ["node2"] }] of Object.entries(HISTORIES))
+      it(`continues from the disks of node1 if ${when}`, async () => {
+        const guest = { writes_every: 1, ...DAILY };
+        const world = await worldOf({ hosts: PAIR, guest, steps: { ...IN_TURN, ...steps }, until: 195 });
+        // A host that does not know for how long the other has been away skips the most run numbers.
+        world.time.at(16_000, () => longApart.map((host) => forgetPresence(world.host(host).disk)));
+        const last = (await world.run()).findLast(({ kind }) => kind === "data.start");
         assert.equal(world.recorder.violation, undefined);
-        const starts = events.flatMap(({ kind, node }) => (kind === "data.start" ? node : []));
-        assert.deepEqual(starts, ["node1", "node2", ...(isRestarted ? ["node2"] : []), "node1", "node1"]);
-        const runs = world.api.all(DISK_INVENTORIES).map(({ status }) => status.disks[0].run);
-        assert.ok(runs[0] > runs[1], runs.join());
+        assert.deepEqual([last.t > 142, last.node, last.record], [true, "node1", last.newest]);
       });
+
+    if (LONG)
+      it("continues from the disks of node1 if a majority had started it there, which skips no numbers", async () => {
+        const steps = {
+          12: MOVED[20],
+          15: power(false, "node1", "node3"),
+          20: { op: "quorum.override", expected_votes: 1, seconds: 3600 },
+          40: ["node1", "node3"].map((node) => ({ op: "node.confirm-off", node })),
+          60: want("stopped"),
+          70: want("started"),
+          80: power(false, "node2"),
+          82: [restore, power(true, "node1", "node3")],
+          ...RETURNS,
+        };
+        const { starts } = await play({ guest: { writes_every: 1, ...DAILY }, steps, until: 195 });
+        assert.deepEqual([starts.map(([node]) => node), starts.at(-1)[1]], [["node2", "node2", "node1", "node1"], 0]);
+      });
+  });
 
   it("gets no empty disks if the backup predates its first start", async () => {
     const want = (state) => ({ op: "service.want", service, state });

@@ -44,6 +44,8 @@ export interface GuestWatchOptions extends GuestPollOptions, Pick<NodeContext, "
   readonly onFault: (guest: Guest, fault: GuestFault) => void;
 }
 
+type RunStatus = Pick<GuestStatus, "run" | "historyTime">;
+
 /** How long this agent's own write overrides an older cached Guest. The caches catch up well within this time. */
 const OWN_WRITE_MS = 60_000;
 /** Writes the states of this host's guests to Guest.status, and assigns their run numbers. */
@@ -95,9 +97,7 @@ export class GuestWatch extends GuestPoll {
         ...(await this.#status(guest, this.stateOf(name), wall)),
         lastNodeName: node,
         startTime: wall,
-        ...((volumesOf(guest).length > 0 || guest.status?.reservedRun !== undefined) && {
-          run: { number: this.#nextRun(guest), startTime: wall },
-        }),
+        ...((volumesOf(guest).length > 0 || guest.status?.reservedRun !== undefined) && this.#newRun(guest, wall)),
         ...volumesAtStart(await guestRecords.complete(guest, false)),
       };
       await this.#write(guest, status);
@@ -128,10 +128,17 @@ export class GuestWatch extends GuestPoll {
   async holds(guest: Guest, changes: boolean): Promise<number | undefined> {
     const { node, clock } = this.#options;
     const before = await this.#status(guest, "Stopped", rfc3339(clock.wallMs()));
-    const run = changes ? { run: runOf(this.#nextRun(guest), before.startTime) } : {};
+    const run = changes ? this.#newRun(guest, before.startTime) : {};
     const status = { ...before, lastNodeName: node, ...run };
     await this.#write(guest, status);
     return status.run?.number;
+  }
+
+  /** The status of a run that writes to the disks here. Its time exceeds the last, even if a clock was set back. */
+  #newRun(guest: Guest, startTime: string | undefined): RunStatus {
+    const earliest = Date.parse(guest.status?.historyTime ?? "") + 1000 || 0;
+    const historyTime = rfc3339(Math.max(this.#options.clock.wallMs(), earliest));
+    return { run: runOf(this.#nextRun(guest), startTime), historyTime };
   }
 
   #nextRun(guest: Guest): number {
@@ -146,7 +153,7 @@ export class GuestWatch extends GuestPoll {
    * Computes the Guest's `status.run`. Raises the run number if the guest's last start was not counted: it was started
    * outside the agent or by an earlier release, or Guest.status was lost.
    */
-  #run(guest: Guest, running: boolean, startedAt: string | undefined): Pick<GuestStatus, "run"> {
+  #run(guest: Guest, running: boolean, startedAt: string | undefined): RunStatus {
     const { node, mayBeRestored, runOnDisks } = this.#options;
     const { run, lastNodeName, startTime, state, volumes = [] } = guest.status ?? {};
     const isCounted = volumes.length > 0 && !this.#options.migrations.has(guest.metadata.name);
@@ -158,6 +165,7 @@ export class GuestWatch extends GuestPoll {
     const hasBegun = state === "Stopped" || (state !== "Running" && startedAt !== startTime);
     const isUncounted = running && hasBegun && !this.intended.has(guest.metadata.name);
     const isValid = number > 0 && number >= onDisks && lastNodeName === node && !isUncounted;
+    if (running && !isValid) return this.#newRun(guest, startedAt ?? startTime);
     return { run: runOf(isValid ? number : this.#nextRun(guest), startedAt ?? startTime) };
   }
 
@@ -289,6 +297,7 @@ export class GuestWatch extends GuestPoll {
       lastNodeName: running ? this.#options.node : (guest.status?.lastNodeName ?? this.#options.node),
       // From a new `startTime`, another node detects that the disks it prepared for a failover are outdated.
       ...(startedAt === undefined ? {} : { startTime: startedAt }),
+      ...(guest.status?.historyTime !== undefined && { historyTime: guest.status.historyTime }),
       ...this.#run(complete, running, startedAt),
       ...(volumes.length === 0 ? {} : { volumes }),
       ...(hardware === undefined ? {} : { hardware }),

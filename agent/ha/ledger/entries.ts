@@ -14,15 +14,9 @@ import {
 
 const LONGEST_MIRROR_ID = 64;
 
-/** This host's node, and the nodes that its corosync lacks. */
-interface Presence {
-  readonly node: string;
-  readonly absent: readonly string[];
-}
-
 /** @param entry the Guest's own, or that of a Guest whose disks it took over, which an etcd restore can bring back */
-export function withRun(entry: LedgerEntry, guest: Guest, { node, absent }: Presence): LedgerEntry {
-  const { run, lastNodeName: nodeName, volumes = [] } = guest.status ?? {};
+export function withRun(entry: LedgerEntry, guest: Guest): LedgerEntry {
+  const { run, lastNodeName: nodeName, historyTime, volumes = [] } = guest.status ?? {};
   const isAhead = missingRun(guest, [{ ...entry, uid: guest.metadata.uid ?? "" }]) !== undefined;
   if (run === undefined || nodeName === undefined || isAhead) return entry;
   const moved = volumes.flatMap(({ name, storageName, moveCount, movedInRun = 0 }) =>
@@ -36,21 +30,7 @@ export function withRun(entry: LedgerEntry, guest: Guest, { node, absent }: Pres
     ...(unused && { unused }),
   }));
   const places = { ...(moved.length > 0 && { moved }), ...(placed.length > 0 && { volumes: placed }) };
-  const { waiver, ...rest } = entry;
-  const isSame = run.number === entry.run?.number && nodeName === entry.run.nodeName;
-  const isAlone = nodeName === node && waiver?.nodeNames.every((name) => absent.includes(name));
-  return {
-    ...rest,
-    run: { number: run.number, nodeName, ...places },
-    ...(waiver && (isSame || isAlone) && { waiver }),
-  };
-}
-
-/** Records that this host continues without `nodeNames`. A repeated waiver still covers the runs since the first. */
-export function withWaiver(entry: LedgerEntry, nodeNames: readonly string[], time: number): LedgerEntry {
-  const isRepeated = nodeNames.every((name) => entry.waiver?.nodeNames.includes(name));
-  const afterRun = (isRepeated ? entry.waiver?.afterRun : entry.run?.number) ?? 0;
-  return { ...entry, waiver: { nodeNames, afterRun, time } };
+  return { ...entry, run: { number: run.number, nodeName, ...(historyTime && { historyTime }), ...places } };
 }
 
 export function withSuccessor(entry: LedgerEntry, { metadata: { uid = "", name } }: Guest): LedgerEntry {

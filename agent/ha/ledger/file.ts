@@ -31,9 +31,14 @@ const PLACED = record({
 const ENTRY = record({
   uid: text,
   run: optional(
-    record({ number: count, nodeName: text, moved: optional(list(MOVED)), volumes: optional(list(PLACED)) }),
+    record({
+      number: count,
+      nodeName: text,
+      historyTime: optional(text),
+      moved: optional(list(MOVED)),
+      volumes: optional(list(PLACED)),
+    }),
   ),
-  waiver: optional(record({ nodeNames: list(text), afterRun: count, time: count })),
   successors: optional(list(record({ uid: text, name: text }))),
   mirrorId: optional(text),
   primaryEpoch: optional(count),

@@ -26,7 +26,6 @@ const released = (value) => guest({ annotations: { [WITHOUT_PEER_ANNOTATION]: va
 async function boot(files, ...revisions) {
   let guests = revisions.slice(0, 1);
   const ledger = new Ledger({
-    node: "n1",
     namespace: "lab",
     clock: new ManualClock(),
     log: { error: () => {} },
@@ -89,40 +88,25 @@ describe("the ledger", () => {
     assert.deepEqual([missingRun(guest(), entries).number, missingSuccessors(guest(), entries)], [2, []]);
   });
 
-  describe("of a host that has continued without n2", () => {
-    const ran = (lastNodeName, number, startTime = "2000-01-01T00:00:00Z") => ({
+  it("ranks the later of two histories above the other, and compares only numbers if a time is missing", async () => {
+    const ran = (lastNodeName, number, day?) => ({
       metadata: { uid: "g1", name: "web1" },
-      status: { lastNodeName, run: { number }, startTime },
+      status: { lastNodeName, run: { number }, historyTime: day && `2026-01-0${day}T00:00:00Z` },
     });
-    const LATER = "2100-01-01T00:00:00Z";
-    /** The run that the host asks for, after it has seen the `runs` and etcd is restored to `restored`. */
-    async function correctionOf(restored, runs, absent = ["n2"]) {
-      const files = {};
-      const ledger = await boot(files, ran("n2", 5));
-      ledger.continueWithout(["n2"]);
-      ledger.setVerification("boot", absent);
-      await ledger.save();
-      await boot(files, ...runs);
-      return missingRun(restored, publishedBy(await boot(files, restored)));
+    const correction = async (seen, restored) => {
+      const run = missingRun(restored, publishedBy(await boot({}, seen, restored)));
+      return run && [run.nodeName, run.number, Number(run.historyTime?.[9] ?? 0)].join(" ");
+    };
+    for (const number of [7, 9]) {
+      assert.equal(await correction(ran("n1", 9, 1), ran("n2", number, 2)), "n2 10 2");
+      assert.equal(await correction(ran("n2", number, 2), ran("n1", 9, 1)), "n2 10 2");
     }
-
-    it("ranks a later history on n2 above its own, also in a tie", async () => {
-      for (const number of [1006, 2000])
-        assert.deepEqual(await correctionOf(ran("n2", number, LATER), [ran("n1", 1999), ran("n1", 2000)]), {
-          number: 2001,
-          nodeName: "n2",
-        });
-    });
-
-    it("keeps its history if that began later, or includes the restored run", async () => {
-      const own = { number: 2000, nodeName: "n1" };
-      const restored = ran("n2", 1500, LATER);
-      assert.deepEqual(await correctionOf(ran("n2", 1500), [ran("n1", 2000)]), own);
-      assert.deepEqual(await correctionOf(ran("n2", 5, LATER), [ran("n1", 2000)]), own);
-      assert.deepEqual(await correctionOf(restored, [restored, ran("n1", 2000)]), own);
-      assert.deepEqual(await correctionOf(restored, [ran("n3", 1600), ran("n1", 2000)]), own);
-      assert.deepEqual(await correctionOf(restored, [ran("n1", 2000)], []), own);
-    });
+    assert.equal(await correction(ran("n1", 9, 2), ran("n2", 7, 1)), "n1 9 2");
+    assert.equal(await correction(ran("n1", 9, 1), ran("n2", 10, 2)), undefined);
+    assert.equal(await correction(ran("n1", 9), ran("n2", 7, 2)), "n1 9 0");
+    assert.equal(await correction(ran("n1", 7, 2), ran("n2", 9)), undefined);
+    const run = { number: 1, nodeName: "n1", historyTime: "soon" };
+    assert.deepEqual(parseLedger(JSON.stringify([{ uid: "g1", run }])), []);
   });
 
   it("remembers a mirror until a release that is not spent", async () => {
@@ -263,7 +247,7 @@ describe("after a boot, n1", () => {
         node: "n1",
         bootId: "b",
         clock: new ManualClock(),
-        ledger: { verification, setVerification: () => {}, continueWithout: () => {} },
+        ledger: { verification, setVerification: () => {}, skipRuns: () => {} },
         caches: { nodes: () => nodes, cluster: () => cluster, guests: () => [] },
         members: () => members,
       });

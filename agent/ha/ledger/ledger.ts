@@ -23,10 +23,10 @@ import type { Lease } from "../../../lib/kube/index.ts";
 import type { NodeCaches } from "../../caches.ts";
 import type { NodeContext } from "../../context.ts";
 import { sharedCall } from "../../runtime/index.ts";
-import { erasedPromotions, published, withMirror, withRun, withSuccessor, withWaiver } from "./entries.ts";
+import { erasedPromotions, published, withMirror, withRun, withSuccessor } from "./entries.ts";
 import { readLedger, type StoredLedger, writeLedger } from "./file.ts";
 
-interface LedgerOptions extends Pick<NodeContext, "node" | "namespace" | "host" | "clock" | "log"> {
+interface LedgerOptions extends Pick<NodeContext, "namespace" | "host" | "clock" | "log"> {
   readonly caches: Pick<NodeCaches, "cluster" | "guests" | "resources">;
 }
 
@@ -120,20 +120,12 @@ export class Ledger {
     return this.#header.skippedRun ?? 0;
   }
 
-  /**
-   * Records a user's decision to continue without these nodes. New runs skip the numbers that only they may know, or
-   * their abandoned disks could rank as the newest.
-   */
-  continueWithout(nodeNames: readonly string[]): void {
-    const { caches, clock } = this.#options;
-    this.#enterGuests();
-    const runs = [...caches.guests().map(({ status }) => status), ...this.#entries.values()];
-    const highest = Math.max(0, ...runs.map((each) => each?.run?.number ?? 0));
-    const time = Math.floor(clock.wallMs());
-    const step = unseenRuns(time - (this.#header.allPresentTime ?? Infinity));
+  /** Keeps new runs above those that only an absent host may know, or its abandoned disks could rank as the newest. */
+  skipRuns(guests: readonly Guest[]): void {
+    const runs = [...guests.map(({ status }) => status?.run), ...[...this.#entries.values()].map(({ run }) => run)];
+    const highest = Math.max(0, ...runs.map((run) => run?.number ?? 0));
+    const step = unseenRuns(this.#options.clock.wallMs() - (this.#header.allPresentTime ?? Infinity));
     this.#header = { ...this.#header, skippedRun: Math.max(highest + step, this.skippedRun) };
-    for (const entry of [...this.#entries.values()]) this.#enter(withWaiver(entry, nodeNames, time));
-    this.#published = undefined;
     this.recordChange();
   }
 
@@ -252,14 +244,13 @@ export class Ledger {
     this.#list = list;
     this.#guests = new Map(list.map((guest) => [guest.metadata.uid ?? "", guest]));
     this.#published = undefined;
-    const presence = { node: this.#options.node, absent: this.#header.absent ?? [] };
     for (const [uid, guest] of this.#guests) {
       if (before.get(uid) === guest) continue;
       // Save the ledger whenever a guest moves, so that an etcd restore that undoes the move is detected. Run numbers
       // do not suffice for that: a guest without volumes has none.
       if (before.get(uid)?.status?.nodeName !== guest.status?.nodeName) this.recordChange();
       for (const each of [uid, ...this.#predecessorsOf(guest)])
-        this.#enter(withSuccessor(withRun(this.#entries.get(each) ?? { uid: each }, guest, presence), guest));
+        this.#enter(withSuccessor(withRun(this.#entries.get(each) ?? { uid: each }, guest), guest));
       for (const entry of this.#entriesOf(guest)) this.#enter(withMirror(entry, guest));
     }
   }
