@@ -125,6 +125,19 @@ describe("a cluster shutdown", () => {
     assertReturned(played, 25);
   });
 
+  if (LONG)
+    for (const seconds of [1900, -1900])
+      it(`keeps a guest's start delay if its host's clock is off by ${seconds} s`, async () => {
+        const wrong = [
+          { op: "clock.step", node: "n1", seconds },
+          { op: "guest.set", service: "db101", startDelaySeconds: 20 },
+        ];
+        const played = await play({ 20: wrong, 25: [SHUTDOWN], 55: on(...NODES) }, 105);
+        assertReturned(played, 25);
+        const [db, app] = played.since(55, /start.ok/);
+        assert.ok(app.t - db.t >= 19, `${app.t - db.t}`);
+      });
+
   it("is not repeated by an etcd restore", async () => {
     const ops = { 25: [SHUTDOWN], 26: [{ op: "store.backup" }], 55: on(...NODES), 90: [{ op: "store.restore" }] };
     const played = await play(ops, 150);

@@ -58,7 +58,7 @@ export interface GuestFault {
 export interface GuestStatus {
   readonly state: GuestState;
   readonly pid?: number;
-  /** When the guest's process started, in RFC 3339 with whole seconds. */
+  /** When the guest's process started by the host's clock, in RFC 3339 with whole seconds. */
   readonly startedAt?: string;
   /** Details of the state: how the guest exited, or what did not respond. */
   readonly message?: string;

@@ -16,6 +16,7 @@ import {
 } from "../../../crds/index.ts";
 import { classify, QuorateError } from "../../../lib/errors.ts";
 import { ConflictError, isEarlierVersion, rfc3339 } from "../../../lib/kube/index.ts";
+import { hostClock } from "../../../lib/remote-clock.ts";
 import type { Collaborators, ContextOf, NodeContext } from "../../context.ts";
 import { KeyedMutex, patchStatus, writeStatus } from "../../runtime/index.ts";
 import { beginsHalt, guestFindings, newFault } from "./conditions.ts";
@@ -54,6 +55,7 @@ export class GuestWatch extends GuestPoll {
   #written = new Map<string, string>();
   /** The result of this agent's last status write to each Guest, which the watch cache may still lack. */
   readonly #own = new Map<string, { guest: Guest; at: number }>();
+  readonly #starts = new Map<string, { onHost: string; time: string }>();
   readonly #pending = new PendingStarts();
   readonly #reporting = new KeyedMutex();
 
@@ -201,6 +203,7 @@ export class GuestWatch extends GuestPoll {
 
   #forget(name: string): void {
     this.#written.delete(name);
+    this.#starts.delete(name);
     this.#pending.forget(name);
     this.hangs.forget(name);
     this.#options.health.startEnded(name);
@@ -263,6 +266,17 @@ export class GuestWatch extends GuestPoll {
     return reason === NODE_CHANGED || (reason === NOT_CONFIRMED && isRenewalFresh());
   }
 
+  /** Converts a start by the host's clock to the API server's time. A later step of that clock must not move it. */
+  #startTime({ metadata: { name }, status }: Guest, onHost: string): string {
+    const known = this.#starts.get(name);
+    if (known?.onHost === onHost) return known.time;
+    const { clock } = this.#options;
+    const aheadSeconds = Math.round((clock.wallMs() - hostClock(clock).wallMs()) / 1000);
+    const time = onHost === status?.startTime ? onHost : rfc3339(Date.parse(onHost) + aheadSeconds * 1000);
+    this.#starts.set(name, { onHost, time });
+    return time;
+  }
+
   async #status(guest: Guest, seen: GuestState | undefined, wall: string): Promise<GuestStatus> {
     const { node, drivers, health } = this.#options;
     const { name, generation = 0 } = guest.metadata;
@@ -270,7 +284,7 @@ export class GuestWatch extends GuestPoll {
     const state = isFresh ? (seen ?? "Stopped") : "Unknown";
     const running = state === "Running";
     const { status: polled, pause } = this.polled(name);
-    const startedAt = (running ? polled?.startedAt : undefined) ?? guest.status?.startTime;
+    const startedAt = running && polled?.startedAt ? this.#startTime(guest, polled.startedAt) : guest.status?.startTime;
     const reported = isFresh ? polled : undefined;
     const facts = {
       node,

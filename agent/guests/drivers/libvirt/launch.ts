@@ -4,6 +4,7 @@ import { lackingHardware, stateVolumes } from "../../../../crds/index.ts";
 import type { Clock } from "../../../../lib/clock.ts";
 import { QuorateError } from "../../../../lib/errors.ts";
 import { rfc3339 } from "../../../../lib/kube/index.ts";
+import { hostClock } from "../../../../lib/remote-clock.ts";
 import type { Host } from "../../../host/index.ts";
 import {
   type HostConfinement,
@@ -62,7 +63,7 @@ export async function launchDomain(guest: DomainGuest, options: LaunchOptions, p
     await host.removeFile(permitFileOf(guest));
   }
   const pid = await pidOf(host, guest);
-  if (pid !== undefined) return writeRecord(host, { ...started, pid, startedAt: rfc3339(clock.wallMs()) });
+  if (pid !== undefined) return writeRecord(host, { ...started, pid, startedAt: rfc3339(hostClock(clock).wallMs()) });
   // Destroy a domain whose QEMU pid cannot be found: if it kept running, the agent would report it as stopped.
   await domain.destroy().catch(() => {});
   throw new QuorateError("StartFailed", `guest "${guest.name}" ended at once; see /var/log/libvirt/qemu on its node`);
