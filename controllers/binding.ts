@@ -4,7 +4,7 @@ import { patch, type Write } from "../lib/kube/index.ts";
 /** The fields of Guest.status that the controllers assign. */
 export type AssignedStatus = Pick<
   GuestStatus,
-  "nodeName" | "vmid" | "adoptedFrom" | "migrationUid" | "lastNodeName" | "run" | "volumes"
+  "nodeName" | "vmid" | "adoptedFrom" | "migrationUid" | "lastNodeName" | "run" | "historyTime" | "volumes"
 >;
 
 /**

@@ -3844,8 +3844,8 @@ export interface GuestStatus {
    */
   synchronous?: SyncRecord;
   /**
-   * When a node last began to write the guest's disks, by the API server's clock. It only increases, and decides between
-   * two histories of the guest after an etcd restore.
+   * When the guest was last started or its disks were restored, by the API server's clock. Each run adds at least a
+   * second. It decides between two histories of the guest after an etcd restore.
    */
   historyTime?: string;
   /**

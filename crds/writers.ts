@@ -195,7 +195,7 @@ export const WRITERS: readonly Writer[] = [
     kind: "Guest",
     ...CRM,
     owns: status("migrationUid"),
-    sets: [...status("nodeName", "lock", "lastNodeName", "run", "state"), ...conditions("Ready")],
+    sets: [...status("nodeName", "lock", "lastNodeName", "run", "historyTime", "state"), ...conditions("Ready")],
   },
   {
     kind: "Guest",

@@ -4,6 +4,7 @@ import {
   GUESTS,
   GUESTS_ANNOTATION,
   MANAGERS,
+  nextHistoryTime,
   nodeLeaseName,
   parseRunningGuests,
 } from "../../crds/index.ts";
@@ -193,7 +194,8 @@ async function recordArrival(
     throw new QuorateError("BindingChanged", `Guest "${name}" has changed; its arrival on ${node} is decided again`);
   requireMayAct(context);
   const run = { number, ...(startTime !== undefined && { startTime }) };
-  const given = { nodeName: node, lastNodeName: node, run };
+  // No clock: an etcd restore can bring the reports back, and the repeated record must not outrank later runs.
+  const given = { nodeName: node, lastNodeName: node, run, ...(guest.status?.historyTime && nextHistoryTime(guest)) };
   await execute(client, rebind(guest, given, rfc3339(context.clock.wallMs())), { signal });
 }
 

@@ -76,13 +76,18 @@ export function releasesOf({ metadata: { annotations = {} } }: Guest): string[] 
  */
 export function missingRun({ metadata, status }: Guest, entries: readonly LedgerEntry[]): LedgerEntry["run"] {
   const known = status?.run?.number ?? 0;
-  const isErased = ({ name, moveCount, movedInRun }: MovedVolume) =>
-    movedInRun === known && status?.volumes?.some((it) => it.name === name && (it.moveCount ?? 0) < moveCount);
+  // The number of the Guest's run may have been raised since the move, which leaves its time unchanged.
+  const hasErasedMove = ({ nodeName, historyTime = "", moved = [] }: LedgerRun) =>
+    nodeName === status?.lastNodeName &&
+    moved.some(
+      ({ name, moveCount, movedInRun }) =>
+        (movedInRun === known || historyTime === status.historyTime) &&
+        status.volumes?.some((it) => it.name === name && (it.moveCount ?? 0) < moveCount),
+    );
   return entries
     .flatMap(({ uid, run }) => (uid === metadata.uid && run ? laterHistory(run, status) : []))
-    .filter(
-      ({ number, nodeName, moved }) => number > known || (nodeName === status?.lastNodeName && moved?.some(isErased)),
-    )
+    .filter((run) => run.number > known || hasErasedMove(run))
+    .map((run) => ({ ...run, number: Math.max(run.number, known) }))
     .sort((a, b) => b.number - a.number)[0];
 }
 
@@ -96,6 +101,11 @@ function laterHistory(run: LedgerRun, status: Guest["status"]): LedgerRun {
   const lead = Date.parse(run.historyTime ?? "") - Date.parse(historyTime);
   if (lead > 0) return { ...run, number: Math.max(run.number, (known?.number ?? 0) + 1) };
   return lead < 0 && run.nodeName !== nodeName ? { number: run.number + 1, nodeName, historyTime } : run;
+}
+
+/** The `historyTime` of the guest's next run. It exceeds the last one, even if a clock was set back. */
+export function nextHistoryTime({ status }: Guest, wallMs = 0): { historyTime: string } {
+  return { historyTime: toSeconds(Math.max(wallMs, Date.parse(status?.historyTime ?? "") + 1000 || 0)) };
 }
 
 /**
@@ -176,9 +186,10 @@ function isRun(run: LedgerEntry["run"]): boolean {
     isText(one?.name, 63) && isText(one?.lastNodeName ?? "", 63) && (one?.detached ?? true) === true;
   const hasValidVolumes =
     Array.isArray(moved) && moved.every(isMove) && Array.isArray(volumes) && volumes.every(isPlaced);
-  const hasValidTime = historyTime === undefined || new Date(historyTime).toJSON()?.replace(".000", "") === historyTime;
+  const hasValidTime = historyTime === undefined || toSeconds(Date.parse(historyTime) || 0) === historyTime;
   return isCount(number) && isText(nodeName, 63) && hasValidTime && hasValidVolumes;
 }
 
 const isText = (value: unknown, longest: number) => typeof value === "string" && value.length <= longest;
 const isCount = (value = -1) => Number.isInteger(value) && value >= 0 && value <= MAX_RUN;
+const toSeconds = (wallMs: number) => `${new Date(wallMs).toISOString().slice(0, 19)}Z`;

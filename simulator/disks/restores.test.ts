@@ -180,19 +180,33 @@ describe("a guest that has moved since the backup of etcd", () => {
         assert.deepEqual([last.t > 142, last.node, last.record], [true, "node1", last.newest]);
       });
 
+    const OVERRIDDEN = {
+      12: MOVED[20],
+      15: power(false, "node1", "node3"),
+      20: { op: "quorum.override", expected_votes: 1, seconds: 3600 },
+      40: ["node1", "node3"].map((node) => ({ op: "node.confirm-off", node })),
+      80: power(false, "node2"),
+      82: [restore, power(true, "node1", "node3")],
+    };
+    const ERASED = {
+      "live migration": [{ op: "service.move", service, target: "node3", mode: "live" }, "node3"],
+      "storage move": [{ op: "volume.move", service, storage: "fast" }, "node1"],
+    };
+    for (const [what, [op, node]] of LONG ? Object.entries(ERASED) : [])
+      it(`keeps a later ${what} that another restore erases`, async () => {
+        const again = { 165: power(false, "node1", "node3"), 167: [restore, power(true, ...THREE)] };
+        const guest = { writes_every: 1, jobs: { ...DAILY.jobs, node3: DAILY.jobs.node2 } };
+        const { starts } = await play({
+          guest,
+          steps: { ...OVERRIDDEN, 135: MOVED[20], 137: op, ...again },
+          until: 225,
+        });
+        assert.deepEqual([starts.length, starts.at(-1)], [3, [node, 0]]);
+      });
+
     if (LONG)
       it("continues from the disks of node1 if a majority had started it there, which skips no numbers", async () => {
-        const steps = {
-          12: MOVED[20],
-          15: power(false, "node1", "node3"),
-          20: { op: "quorum.override", expected_votes: 1, seconds: 3600 },
-          40: ["node1", "node3"].map((node) => ({ op: "node.confirm-off", node })),
-          60: want("stopped"),
-          70: want("started"),
-          80: power(false, "node2"),
-          82: [restore, power(true, "node1", "node3")],
-          ...RETURNS,
-        };
+        const steps = { ...OVERRIDDEN, 60: want("stopped"), 70: want("started"), ...RETURNS };
         const { starts } = await play({ guest: { writes_every: 1, ...DAILY }, steps, until: 195 });
         assert.deepEqual([starts.map(([node]) => node), starts.at(-1)[1]], [["node2", "node2", "node1", "node1"], 0]);
       });

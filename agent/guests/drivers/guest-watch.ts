@@ -12,6 +12,7 @@ import {
   guestsByName,
   NODE_CHANGED,
   NOT_CONFIRMED,
+  nextHistoryTime,
   volumesOf,
 } from "../../../crds/index.ts";
 import { classify, QuorateError } from "../../../lib/errors.ts";
@@ -136,11 +137,9 @@ export class GuestWatch extends GuestPoll {
     return status.run?.number;
   }
 
-  /** The status of a run that writes to the disks here. Its time exceeds the last, even if a clock was set back. */
+  /** The status of a run that writes to the disks here. */
   #newRun(guest: Guest, startTime: string | undefined): RunStatus {
-    const earliest = Date.parse(guest.status?.historyTime ?? "") + 1000 || 0;
-    const historyTime = rfc3339(Math.max(this.#options.clock.wallMs(), earliest));
-    return { run: runOf(this.#nextRun(guest), startTime), historyTime };
+    return { run: runOf(this.#nextRun(guest), startTime), ...nextHistoryTime(guest, this.#options.clock.wallMs()) };
   }
 
   #nextRun(guest: Guest): number {

@@ -2811,8 +2811,8 @@ spec:
                   type: string
                   format: date-time
                   description: >-
-                    When a node last began to write the guest's disks, by the API server's clock. It only increases, and decides between two histories
-                    of the guest after an etcd restore.
+                    When the guest was last started or its disks were restored, by the API server's clock. Each run adds at least a second. It decides
+                    between two histories of the guest after an etcd restore.
                 reservedRun:
                   type: integer
                   format: int64
