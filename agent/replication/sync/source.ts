@@ -142,6 +142,11 @@ export class Source {
     );
   }
 
+  #lockForSession(): GuestLock | undefined {
+    const { corosync, locks } = this.#parts;
+    return locks.tryAcquire(this.#name, { ...LOCK, lacksQuorum: () => !corosync.quorate() });
+  }
+
   #unlock(): void {
     this.#lock?.release();
     this.#lock = undefined;
@@ -161,7 +166,7 @@ export class Source {
     }
     this.mayBeStamped = true;
     this.#seen.failedAt = session?.state === "Joined" ? undefined : (this.#seen.failedAt ?? now);
-    this.#lock ??= this.#parts.locks.tryAcquire(this.#name, LOCK);
+    this.#lock ??= this.#lockForSession();
   }
 
   #view(guest: Guest | undefined, session: SourceStatus | undefined, isHeld: boolean): SourceView {
@@ -343,10 +348,10 @@ export class Source {
   }
 
   async #join(guest: Guest, job: ReplicationJob, wasHeld: boolean, stopping: AbortSignal): Promise<void> {
-    const { node, clock, locks } = this.#parts;
+    const { node, clock } = this.#parts;
     const { source, ask } = this.#mechanics;
     if (await this.#isUnsupported(guest)) return;
-    this.#lock = locks.tryAcquire(this.#name, LOCK);
+    this.#lock = this.#lockForSession();
     if (this.#lock === undefined) return;
     const displaced = this.#lock.signal;
     this.#joining = { job, outdated: new AbortController() };

@@ -155,6 +155,8 @@ export interface Holder {
   readonly isRepair?: boolean | undefined;
   /** Whether the guest stays in sync until it has shut down for this relocation. */
   readonly keepsSession?: boolean;
+  /** Whether this synchronous session cannot end at present, because its node has no quorum. */
+  readonly lacksQuorum?: () => boolean;
 }
 
 export function conflictOf(holder: Holder, request: Holder & { readonly operation: Operation }): Conflict {
@@ -164,6 +166,8 @@ export function conflictOf(holder: Holder, request: Holder & { readonly operatio
   if (holder.operation === "Handover" && request.operation === "Synchronous") return "Runs";
   if (holder.operation === "Synchronous" && request.keepsSession) return "Runs";
   if (request.operation === "Synchronous" && holder.keepsSession) return "Runs";
+  // A waiting restore would abort and block the final sync, for which an isolated host's failover waits.
+  if (request.operation === "Restore" && holder.lacksQuorum?.()) return "Refused";
   if (holder.operation === "Synchronous") return OUT_OF_SYNC.includes(request.operation) ? "Aborts" : "Runs";
   if (request.operation === "Synchronous")
     return holder.operation in STATES || OUT_OF_SYNC.some((each) => each === holder.operation) ? "Waits" : "Runs";

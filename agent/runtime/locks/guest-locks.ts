@@ -215,7 +215,8 @@ function abortConflicting(guest: string, entries: readonly Entry[], request: Loc
 }
 
 function refusal(guest: string, holder: Holder): QuorateError {
-  const message = `${guest} is busy: ${describeHolder(holder)}`;
+  const remedy = holder.lacksQuorum?.() ? ", which cannot end without quorum; try again on a node that has it" : "";
+  const message = `${guest} is busy: ${describeHolder(holder)}${remedy}`;
   if (!["Standby", "Handover", "Demotion"].includes(holder.operation)) return new QuorateError("Locked", message);
   return new QuorateError(
     "NotPrimary",
