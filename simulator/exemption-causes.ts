@@ -233,14 +233,13 @@ export function isPartlyRestored({ subject, world, ops }: Case): boolean {
 }
 
 /** Whether a slow link held the guest's stream up until the final sync's time limit, or another target had all writes. */
-export function isLinkTooSlow({ subject, details: { node, target, stoppedMsAgo }, world }: Case): boolean {
-  const { volumes = [], newest } = world.disks.writers.get(subject) ?? {};
-  const wasHeldUp = (afterMs: number) =>
-    world.disks.transfers
-      .heldUp(String(node), world.time.now - Number(stoppedMsAgo) + afterMs)
-      .some((stream) => stream.isIncremental && stream.target === target && stream.vmid === volumes[0]?.vmid);
-  const hasWrites = (other: string) => other !== node && world.disks.at(other).startable(volumes)?.content === newest;
-  return wasHeldUp(world.names.some(hasWrites) ? SLOWER_TARGET_MS : FINAL_SYNC_MS - 2 * ROUNDED_MS);
+export function isLinkTooSlow({ subject, details, world: { disks, time } }: Case): boolean {
+  const streams = disks.transfers
+    .heldUp(String(details.node), time.now - Number(details.withinMs))
+    .filter(({ isIncremental, target }) => isIncremental && target === details.target)
+    .filter(({ vmid }) => vmid === disks.writers.get(subject)?.volumes[0]?.vmid);
+  const spanMs = Math.max(...streams.map(({ at }) => at)) - Math.min(...streams.map(({ since }) => since));
+  return spanMs >= (details.isSentElsewhere ? SLOWER_TARGET_MS : FINAL_SYNC_MS - 2 * ROUNDED_MS);
 }
 
 /** Whether a shutdown aborted this target's final sync, after it had as long again as a target with all writes. */

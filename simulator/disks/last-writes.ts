@@ -91,17 +91,20 @@ export class LastWrites {
       );
     const isRemoved = corosync.loaded(node)?.config.nodes.every(({ name }) => name !== target);
     if (!hasJob || isRemoved || !this.#world.isPrimary(guest.name)) return;
-    const has = disks.at(target).startable(guest.volumes.filter(({ volume }) => volumeNames.includes(volume)))?.content;
+    const written = guest.volumes.filter(({ volume }) => volumeNames.includes(volume));
+    const contentOn = (host: string) => disks.at(host).startable(written)?.content;
+    // The copy must hold the guest's data as of its stop, or the snapshot or backup that was restored since then.
+    const isCurrent = (host: string) => [content, guest.newest].includes(contentOn(host));
     const shown = {
       node,
       target,
-      has: numberOf(has),
+      has: numberOf(contentOn(target)),
       newest: numberOf(content),
       // While a restore is unsettled, only the attempt at the stop itself can have sent the writes.
       withinMs: time.now - (this.#health.reportsRestore(node) ? stoppedAt : at) + RECONNECT_MS,
       stoppedMsAgo: time.now - stoppedAt,
+      isSentElsewhere: this.#world.names.some((other) => other !== node && isCurrent(other)),
     };
-    // The copy must hold the guest's data as of its stop, or the snapshot or backup that was restored since then.
-    this.#judge.check("data.not-sent", guest.name, has !== content && has !== guest.newest && shown);
+    this.#judge.check("data.not-sent", guest.name, !isCurrent(target) && shown);
   }
 }

@@ -24,6 +24,7 @@ interface HeldUpStream {
   readonly target: string;
   readonly vmid: number;
   readonly isIncremental: boolean;
+  readonly since: number;
   readonly at: number;
 }
 /** The same timeouts as in the agent's real replication client. */
@@ -166,7 +167,7 @@ export class Transfers {
   #sending({ agent, pool }: PoolAccess, node: string): (stream: VolumeStream) => Sending {
     return ({ volume, step, signal }) =>
       async (receiver, stopped) => {
-        const began = receiver.elapsedMs();
+        const [began, since] = [receiver.elapsedMs(), agent.time.now];
         const either = signal === undefined ? stopped : AbortSignal.any([stopped, signal]);
         const slowMs = () => (step.from !== undefined && this.slowWhenFull.has(node) ? undefined : this.slow.get(node));
         for (let pause = STREAM_MS; receiver.elapsedMs() - began < (slowMs() ?? 1); pause = POLL_MS) {
@@ -176,6 +177,7 @@ export class Transfers {
               target: node,
               vmid: volume.vmid,
               isIncremental: step.from !== undefined,
+              since,
               at: agent.time.now,
             });
           await receiver.sleep(pause, either).catch(() => {

@@ -120,7 +120,10 @@ export class Results {
   }
 
   #snapshotReady({ metadata, spec, status = {} }: GuestSnapshot, newest: Content): void {
-    const { nodeName: node = "", snapshotName, volumes = [] } = status;
+    const { nodeName: node = "", snapshotName } = status;
+    // A restore leaves out the volumes that have been removed from the Guest.
+    const guest = this.#world.api.peek(GUESTS, { namespace: NAMESPACE, name: spec.guestName });
+    const volumes = (status.volumes ?? []).filter(({ name }) => guest?.spec.volumes?.some((it) => it.name === name));
     const asked = this.#survivor(spec.guestName, newest);
     const { vmid, volume: first } = this.#world.disks.writers.get(spec.guestName)?.volumes[0] ?? {};
     if (vmid === undefined || !this.#isSteady(node)) return;
