@@ -45,8 +45,10 @@ export const KNOWN_MS = 15_000;
 export const GRACE_MS = 120_000;
 /** The time limit of a final sync. */
 export const FINAL_SYNC_MS = 60_000;
-/** The least time that a final sync gives its other targets, less the interval at which a slow stream is sampled. */
-const SLOWER_TARGET_MS = 1_500;
+/** The part of that limit that may pass between streams, or in a wait for the guest's lock. */
+const SETUP_MS = 10_000;
+/** The least time that a final sync gives its other targets. */
+const SLOWER_TARGET_MS = 2_000;
 /** Statuses count whole seconds. */
 export const ROUNDED_MS = 1000;
 
@@ -234,12 +236,15 @@ export function isPartlyRestored({ subject, world, ops }: Case): boolean {
 
 /** Whether a slow link held the guest's stream up until the final sync's time limit, or another target had all writes. */
 export function isLinkTooSlow({ subject, details, world: { disks, time } }: Case): boolean {
+  const from = time.now - Number(details.withinMs);
   const streams = disks.transfers
-    .heldUp(String(details.node), time.now - Number(details.withinMs))
+    .heldUp(String(details.node), from)
     .filter(({ isIncremental, target }) => isIncremental && target === details.target)
     .filter(({ vmid }) => vmid === disks.writers.get(subject)?.volumes[0]?.vmid);
-  const spanMs = Math.max(...streams.map(({ at }) => at)) - Math.min(...streams.map(({ since }) => since));
-  return spanMs >= (details.isSentElsewhere ? SLOWER_TARGET_MS : FINAL_SYNC_MS - 2 * ROUNDED_MS);
+  // A stream is sampled up to half a second before its end. A restore counts as a stop just after its final sync.
+  const heldMs = streams.reduce((sum, { since, at }) => sum + at + 500 - Math.max(since, from), 0);
+  const isFinal = streams.some(({ at }) => at > time.now - Number(details.stoppedMsAgo) - ROUNDED_MS);
+  return isFinal && heldMs >= (details.isSentElsewhere ? SLOWER_TARGET_MS : FINAL_SYNC_MS - SETUP_MS);
 }
 
 /** Whether a shutdown aborted this target's final sync, after it had as long again as a target with all writes. */

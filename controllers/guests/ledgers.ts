@@ -73,7 +73,8 @@ function repair(guest: Guest, entries: readonly LedgerEntry[], guests: readonly 
     // A guest that has run has disks. Record that first, or its next start could create empty ones on another node.
     if (!hadDisks(guest) && volumesOf(guest).length > 0) return markProvisioned(guest);
     const startTime = guest.status?.startTime ?? null;
-    const volumes = listedVolumes(guest, run)?.map((volume) => withMove(withNode(volume, run), run));
+    const isLater = Date.parse(run.historyTime ?? "") > Date.parse(guest.status?.historyTime ?? "");
+    const volumes = listedVolumes(guest, run)?.map((volume) => withMove(withNode(volume, run), run, isLater));
     const { nodeName: lastNodeName, number, historyTime = null } = run;
     const status = { lastNodeName, run: { number, startTime }, historyTime, ...(volumes && { volumes }) };
     return patch(GUESTS, guest.metadata, { metadata: { uid, resourceVersion }, status }, MANAGERS.guests, "status");
@@ -86,7 +87,8 @@ function repair(guest: Guest, entries: readonly LedgerEntry[], guests: readonly 
 
 /** A Guest that was backed up before its first start lists no volumes, although the ledger may place some. */
 function listedVolumes(guest: Guest, { moved, volumes }: LedgerRun): readonly GuestVolumeStatus[] | undefined {
-  const isPlaced = moved !== undefined || volumes?.some(({ lastNodeName }) => lastNodeName !== undefined);
+  const isPlaced =
+    moved?.some(({ moveCount }) => moveCount > 0) || volumes?.some(({ lastNodeName }) => lastNodeName !== undefined);
   if (guest.status?.volumes?.length || !isPlaced) return guest.status?.volumes;
   return volumesOf(guest).flatMap(({ name, storageName, size }) =>
     isNewVolume(guest, name) ? [] : { name, storageName, size },
@@ -108,7 +110,11 @@ function withNode(volume: GuestVolumeStatus, { volumes = [] }: LedgerRun): Guest
   };
 }
 
-function withMove(volume: GuestVolumeStatus, { moved = [] }: LedgerRun): object {
-  const { storageName, moveCount = 0, movedInRun } = moved.find(({ name }) => name === volume.name) ?? {};
-  return moveCount > (volume.moveCount ?? 0) ? { ...volume, storageName, moveCount, movedInRun } : volume;
+/** @param isLater the ledger has a later history than the Guest, whose moves may belong to an abandoned one */
+function withMove(volume: GuestVolumeStatus, { moved = [] }: LedgerRun, isLater: boolean): object {
+  const { moveCount: count = 0, movedInRun: _, ...unmoved } = volume;
+  const known = moved.find(({ name }) => name === volume.name);
+  const isAbandoned = isLater && count > 0 && known?.storageName !== volume.storageName;
+  if (known === undefined || !(known.moveCount > count || isAbandoned)) return volume;
+  return { ...unmoved, ...(known.moveCount > 0 ? known : { storageName: known.storageName }) };
 }

@@ -28,7 +28,7 @@ export interface LedgerRun {
   readonly nodeName: string;
   /** The Guest's `status.historyTime` in this run. */
   readonly historyTime?: string;
-  /** The volumes that were moved to another storage. */
+  /** The storage of each volume, and how often it was moved. */
   readonly moved?: readonly MovedVolume[];
   /** The volumes in the Guest's status. A removed one names the node where its disk stayed. */
   readonly volumes?: readonly PlacedVolume[];

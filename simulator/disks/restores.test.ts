@@ -205,6 +205,31 @@ describe("a guest that has moved since the backup of etcd", () => {
       });
 
     if (LONG)
+      it("ignores a storage move on node2 after another restore", async () => {
+        const again = { 140: power(false, "node1", "node3"), 142: [restore, power(true, ...THREE)] };
+        const steps = {
+          ...OVERRIDDEN,
+          50: want("stopped"),
+          55: want("started"),
+          62: ERASED["storage move"][0],
+          ...again,
+        };
+        const { starts } = await play({ guest: { writes_every: 1, ...DAILY }, steps, until: 200 });
+        assert.deepEqual([starts.length, starts.at(-1)], [4, ["node1", 0]]);
+      });
+
+    for (const step of LONG ? ["memory", "paused", "handOver"] : [])
+      it(`survives the return of node2 during a live migration, at ${step}`, async () => {
+        const steps = {
+          ...OVERRIDDEN,
+          135: { op: "migration.at", step, ops: power(true, "node2") },
+          137: ERASED["live migration"][0],
+        };
+        const { starts, status } = await play({ guest: { writes_every: 1, ...DAILY }, steps, until: 230 });
+        assert.deepEqual([starts.length, status.state, status.lastNodeName], [2, "Running", status.nodeName]);
+      });
+
+    if (LONG)
       it("continues from the disks of node1 if a majority had started it there, which skips no numbers", async () => {
         const steps = { ...OVERRIDDEN, 60: want("stopped"), 70: want("started"), ...RETURNS };
         const { starts } = await play({ guest: { writes_every: 1, ...DAILY }, steps, until: 195 });

@@ -19,6 +19,7 @@ import {
   type Guest,
   type GuestSnapshot,
   type Restore,
+  volumesOf,
 } from "../../crds/index.ts";
 import type { KubeObject } from "../../lib/kube/index.ts";
 import { change } from "../administration.ts";
@@ -123,7 +124,8 @@ export class Results {
     const { nodeName: node = "", snapshotName } = status;
     // A restore leaves out the volumes that have been removed from the Guest.
     const guest = this.#world.api.peek(GUESTS, { namespace: NAMESPACE, name: spec.guestName });
-    const volumes = (status.volumes ?? []).filter(({ name }) => guest?.spec.volumes?.some((it) => it.name === name));
+    const isKept = (name: string) => guest === undefined || volumesOf(guest).some((it) => it.name === name);
+    const volumes = (status.volumes ?? []).filter(({ name }) => isKept(name));
     const asked = this.#survivor(spec.guestName, newest);
     const { vmid, volume: first } = this.#world.disks.writers.get(spec.guestName)?.volumes[0] ?? {};
     if (vmid === undefined || !this.#isSteady(node)) return;

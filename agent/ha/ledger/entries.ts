@@ -19,8 +19,8 @@ export function withRun(entry: LedgerEntry, guest: Guest): LedgerEntry {
   const { run, lastNodeName: nodeName, historyTime, volumes = [] } = guest.status ?? {};
   const isAhead = missingRun(guest, [{ ...entry, uid: guest.metadata.uid ?? "" }]) !== undefined;
   if (run === undefined || nodeName === undefined || isAhead) return entry;
-  const moved = volumes.flatMap(({ name, storageName, moveCount, movedInRun = 0 }) =>
-    storageName && moveCount ? { name, storageName, moveCount, movedInRun } : [],
+  const moved = volumes.flatMap(({ name, storageName, moveCount = 0, movedInRun = 0 }) =>
+    storageName ? { name, storageName, moveCount, movedInRun } : [],
   );
   const placed = volumes.map(({ name, lastNodeName, detached, unused }) => ({
     name,
