@@ -3,22 +3,25 @@ import {
   type Guest,
   type GuestVolumeStatus,
   hadDisks,
+  isAgentOf,
   isNewVolume,
   LEDGER_ANNOTATION,
   type LedgerEntry,
   type LedgerRun,
   MANAGERS,
   MIRROR_ANNOTATION,
+  MOVES_ANNOTATION,
   missingMirror,
   missingRun,
   missingSuccessors,
   nodeOfLease,
   parseLedger,
+  parseMoves,
   releasesOf,
   uidsOf,
   volumesOf,
 } from "../../crds/index.ts";
-import { type Lease, patch } from "../../lib/kube/index.ts";
+import { type Lease, leaseHolder, patch } from "../../lib/kube/index.ts";
 import { apart, type Controller, type Work } from "../runtime/index.ts";
 import { markProvisioned } from "./controller.ts";
 
@@ -30,15 +33,14 @@ export function ledgersController(): Controller<never, Record<never, never>> {
   return {
     name: "ledgers",
     reads: {
-      leases: (lease) => JSON.stringify(entriesIn(lease)),
+      leases: (lease) => JSON.stringify([entriesIn(lease), migratingIn(lease)]),
       guests: (guest) => (guest === undefined ? "" : comparedFields(guest)),
     },
     gather: {},
     plan: ({ guests, leases }) => {
       const entries = leases.flatMap(entriesIn);
-      return {
-        work: apart(...(entries.length === 0 ? [] : guests.flatMap((guest) => repair(guest, entries, guests) ?? []))),
-      };
+      const facts = { entries, guests, migrating: leases.flatMap(migratingIn) };
+      return { work: apart(...(entries.length === 0 ? [] : guests.flatMap((guest) => repair(guest, facts) ?? []))) };
     },
   };
 }
@@ -46,6 +48,19 @@ export function ledgersController(): Controller<never, Record<never, never>> {
 function entriesIn(lease: Lease | undefined): LedgerEntry[] {
   const { name = "", annotations } = lease?.metadata ?? {};
   return nodeOfLease(name) === undefined ? [] : parseLedger(annotations?.[LEDGER_ANNOTATION]);
+}
+
+function migratingIn(lease: Lease | undefined): string[] {
+  if (lease === undefined || !isAgentOf(nodeOfLease(lease.metadata.name) ?? "", leaseHolder(lease))) return [];
+  const moves = [...(parseMoves(lease.metadata.annotations?.[MOVES_ANNOTATION]) ?? [])];
+  return moves.flatMap(([guest, { phase }]) => (phase === "Ended" ? [] : guest));
+}
+
+interface Facts {
+  readonly entries: readonly LedgerEntry[];
+  readonly guests: readonly Guest[];
+  /** The names of the guests in a live migration. */
+  readonly migrating: readonly string[];
 }
 
 function comparedFields(guest: Guest): string {
@@ -59,7 +74,7 @@ function comparedFields(guest: Guest): string {
  * Gives a Guest the disks' UID, run number or mirror ID that an etcd restore erased, from the records (ledgers) that agents
  * keep on their hosts. A resourceVersion precondition keeps the write from replacing a newer value.
  */
-function repair(guest: Guest, entries: readonly LedgerEntry[], guests: readonly Guest[]): Work | undefined {
+function repair(guest: Guest, { entries, guests, migrating }: Facts): Work | undefined {
   const { uid, resourceVersion } = guest.metadata;
   // A faulty agent must not give a Guest the disks and recovery points of another.
   const isFree = (claimed: string) => guests.every((other) => !uidsOf(other).includes(claimed));
@@ -70,6 +85,9 @@ function repair(guest: Guest, entries: readonly LedgerEntry[], guests: readonly 
   }
   const run = missingRun(guest, entries);
   if (run !== undefined) {
+    // Within the current history, a higher number would make a live migration's reserved run look like a past one.
+    const isCurrent = run.historyTime !== undefined && run.historyTime === guest.status?.historyTime;
+    if (isCurrent && migrating.includes(guest.metadata.name)) return undefined;
     // A guest that has run has disks. Record that first, or its next start could create empty ones on another node.
     if (!hadDisks(guest) && volumesOf(guest).length > 0) return markProvisioned(guest);
     const startTime = guest.status?.startTime ?? null;

@@ -218,15 +218,16 @@ describe("a guest that has moved since the backup of etcd", () => {
         assert.deepEqual([starts.length, starts.at(-1)], [4, ["node1", 0]]);
       });
 
+    const SLOW = { op: "transfer.link", node: "node3", seconds: 5 };
     for (const step of LONG ? ["memory", "paused", "handOver"] : [])
       it(`survives the return of node2 during a live migration, at ${step}`, async () => {
         const steps = {
           ...OVERRIDDEN,
-          135: { op: "migration.at", step, ops: power(true, "node2") },
+          135: { op: "migration.at", step, ops: [...power(true, "node2"), SLOW] },
           137: ERASED["live migration"][0],
         };
-        const { starts, status } = await play({ guest: { writes_every: 1, ...DAILY }, steps, until: 230 });
-        assert.deepEqual([starts.length, status.state, status.lastNodeName], [2, "Running", status.nodeName]);
+        const { starts, status, resource } = await play({ guest: { writes_every: 1, ...DAILY }, steps, until: 200 });
+        assert.deepEqual([starts.length, resource.status.state, status.lastNodeName], [2, "Started", status.nodeName]);
       });
 
     if (LONG)
