@@ -10,22 +10,29 @@ import { answer, type Change } from "./change.ts";
 import { lrmEvent } from "./events.ts";
 import { clusterGoesDown, endsGuests, hostGoesDown } from "./shutdown.ts";
 import type { DecidedState, LrmGuestView, Milliseconds, Outcome } from "./types.ts";
-import { freeWorkers, hasArmingTimedOut, mayAct, needsWorker, type World } from "./world.ts";
+import { freeWorkers, hasArmingTimedOut, isConnected, mayAct, needsWorker, type World } from "./world.ts";
 
 /** Starts the operations that the commands of HA guests request, if the host has quorum and holds its Lease. */
 export function beginWork(world: World): readonly Change[] {
   const { view } = world;
   const strays = view.sameRound ? [] : view.strays.filter((id) => view.undecided?.includes(id) !== true).sort();
   const changes: Change[] = [{ events: strays.map((id) => lrmEvent("guest.stray", id, {})) }];
-  return mayBegin(world) ? [...changes, ...planCommands(true, world)] : changes;
+  if (mayBegin(world)) return [...changes, ...planCommands(({ withoutHa }) => withoutHa === undefined, world)];
+  // A watchdog that has failed to fire keeps guests off this host, but a failover may need its copy, which runs nothing.
+  const maySend = view.watchdog.expiring && isConnected(world) && !view.disarmed;
+  return maySend ? [...changes, ...planCommands(forwardsCopy, world)] : changes;
+}
+
+function forwardsCopy({ state, command, running }: LrmGuestView): boolean {
+  return state === "Relocate" && command.data !== undefined && running === false;
 }
 
 /** Executes the CRM's commands for guests without HA, whether or not the watchdog is armed. */
 export function beginWorkWithoutHa(world: World): readonly Change[] {
-  return mayAct(world) ? planCommands(false, world) : [];
+  return mayAct(world) ? planCommands(({ withoutHa }) => withoutHa !== undefined, world) : [];
 }
 
-function planCommands(underHa: boolean, world: World): readonly Change[] {
+function planCommands(isChosen: (guest: LrmGuestView) => boolean, world: World): readonly Change[] {
   const { view, parameters } = world;
   const changes: Change[] = [];
   const running = Object.values(view.work).filter((work) => work.outcome === undefined);
@@ -36,7 +43,7 @@ function planCommands(underHa: boolean, world: World): readonly Change[] {
   for (const id of inOrder(view.guests)) {
     const guest = named(view.guests, id);
     const isBusy = named(view.work, id) !== undefined || begun.includes(id);
-    if (!guest || guest.node !== view.node || isBusy || (guest.withoutHa === undefined) !== underHa) continue;
+    if (!guest || guest.node !== view.node || isBusy || !isChosen(guest)) continue;
     const change = planCommand({ id, guest, mayMove: moves < parameters.maxMoves }, world);
     const type = change?.effects?.[0]?.type;
     const backsOff = type === "start" && world.now < (named(world.state.held ?? {}, id)?.until ?? -Infinity);

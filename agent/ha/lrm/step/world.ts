@@ -21,11 +21,16 @@ export function holdsLease({ view, state }: World): boolean {
   return view.lease.holder === "self" && state.epoch === view.lease.epoch;
 }
 
-/** Whether operations may start: the host has quorum, holds its Lease, and has current objects. */
+/** Whether operations may start. */
 export function mayAct(world: World): boolean {
-  const { quorate, storeReadable, storeWentBack, unlisted, watchdog } = world.view;
+  return isConnected(world) && !world.view.watchdog.expiring;
+}
+
+/** Whether the host has quorum, holds its Lease, and has current objects. */
+export function isConnected(world: World): boolean {
+  const { quorate, storeReadable, storeWentBack, unlisted } = world.view;
   const isCurrent = storeReadable && storeWentBack !== true && unlisted !== true;
-  return holdsLease(world) && quorate && isCurrent && !watchdog.expiring;
+  return holdsLease(world) && quorate && isCurrent;
 }
 
 /** How many more operations may begin under the limit `maxWorkers`. */
