@@ -67,12 +67,18 @@ export class SiteWorld implements Sites {
     await pair(world);
     const { disks } = world;
     const rules = (node: string) => world.clusterOf(node).dataRules;
+    const isReleased = (guest: string, node: string) => world.#mirrorRules.isReleased(world.clusterOf(node), guest);
+    // A demotion that begins after a guest's launch comes too late to prevent the start.
+    const wasReleased = new Map<string, boolean>();
     disks.observer = {
       storageOf: (id, node) => rules(node).storageOf(id, node),
       isSuperseded: ({ name }, node) => world.clusterOf(node).isAtPeer(name),
-      launches: (guest, node) => rules(node).launches(guest, node),
+      launches: (guest, node) => {
+        wasReleased.set(`${guest}@${node}`, isReleased(guest, node));
+        rules(node).launches(guest, node);
+      },
       starts: (guest, node) => {
-        if (world.#mirrorRules.isReleased(world.clusterOf(node), guest.name)) disks.diverged(guest.name);
+        if (wasReleased.get(`${guest.name}@${node}`) || isReleased(guest.name, node)) disks.diverged(guest.name);
         rules(node).starts(guest, node);
       },
       resumes: (guest, node) => rules(node).resumes(guest, node),
