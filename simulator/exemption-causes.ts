@@ -90,7 +90,8 @@ export function waitsInStartOrder({ subject, details, world: { recorder, time } 
 }
 
 /** Whether the guest's start was ordered on such a host before that could report it, or needs the data there. */
-export function awaitsReset({ subject, details, world: { api, disks, nodes, clock }, health }: Case): boolean {
+export function awaitsReset({ subject, details, world, health }: Case): boolean {
+  const { api, disks, nodes, clock } = world;
   const { status } = api.peek(HA_RESOURCES, { namespace: NAMESPACE, name: subject }) ?? {};
   const name = status?.nodeName ?? "";
   const hasFailed = (node: string) =>
@@ -103,7 +104,8 @@ export function awaitsReset({ subject, details, world: { api, disks, nodes, cloc
   const hasLastRun = newest !== undefined && data?.name === undefined && data?.content === newest;
   // HA should not choose such a host to forward an older copy. Any other move has no choice of its source.
   const mustSend = status?.state === "Relocate" && (hasLastRun || status.command?.data === undefined);
-  return mustSend || !health.reportsFailedReset(name, orderedMsAgo + ROUNDED_MS);
+  // The host sends the disks of a stopped guest, unless a fence has taken its Lease.
+  return (mustSend && wasFenced(name, world)) || !health.reportsFailedReset(name, orderedMsAgo + ROUNDED_MS);
 }
 
 export function isAmbiguous({ subject: name, world: { api, disks, names }, health, ops }: Case): boolean {
@@ -242,7 +244,7 @@ export function isLinkTooSlow({ subject, details, world: { disks, time } }: Case
     .filter(({ isIncremental, target }) => isIncremental && target === details.target)
     .filter(({ vmid }) => vmid === disks.writers.get(subject)?.volumes[0]?.vmid);
   // A stream is sampled up to half a second before its end. A restore counts as a stop just after its final sync.
-  const heldMs = streams.reduce((sum, { since, at }) => sum + at + 500 - Math.max(since, from), 0);
+  const heldMs = streams.reduce((sum, { since, at }) => sum + at - Math.max(since, from), 500);
   const isFinal = streams.some(({ at }) => at > time.now - Number(details.stoppedMsAgo) - ROUNDED_MS);
   return isFinal && heldMs >= (details.isSentElsewhere ? SLOWER_TARGET_MS : FINAL_SYNC_MS - SETUP_MS);
 }

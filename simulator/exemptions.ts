@@ -170,8 +170,7 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
   },
   "reset-failed": {
     rules: /^data\.unused/,
-    because:
-      "its host's watchdog did not fire, so the host starts and moves nothing, and cannot be fenced until it reboots",
+    because: "its host's watchdog did not fire, so the host starts nothing, and cannot be fenced until it reboots",
     see: "troubleshooting.md#the-watchdog-is-not-armed",
     applies: awaitsReset,
   },

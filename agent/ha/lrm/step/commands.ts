@@ -18,13 +18,13 @@ export function beginWork(world: World): readonly Change[] {
   const strays = view.sameRound ? [] : view.strays.filter((id) => view.undecided?.includes(id) !== true).sort();
   const changes: Change[] = [{ events: strays.map((id) => lrmEvent("guest.stray", id, {})) }];
   if (mayBegin(world)) return [...changes, ...planCommands(({ withoutHa }) => withoutHa === undefined, world)];
-  // A watchdog that has failed to fire keeps guests off this host, but a failover may need its copy, which runs nothing.
+  // A watchdog that has failed to fire keeps guests off this host, but a failover may need its data.
   const maySend = view.watchdog.expiring && isConnected(world) && !view.disarmed;
-  return maySend ? [...changes, ...planCommands(forwardsCopy, world)] : changes;
+  return maySend ? [...changes, ...planCommands(onlySendsDisks, world)] : changes;
 }
 
-function forwardsCopy({ state, command, running }: LrmGuestView): boolean {
-  return state === "Relocate" && command.data !== undefined && running === false;
+function onlySendsDisks({ state, running, withoutHa }: LrmGuestView): boolean {
+  return state === "Relocate" && running === false && withoutHa === undefined;
 }
 
 /** Executes the CRM's commands for guests without HA, whether or not the watchdog is armed. */

@@ -20,7 +20,7 @@ export function holdLease(world: World): readonly Change[] {
   if (wentBack === true) return [forgetEpoch(world), ...(mustGiveBack(world) ? giveBack(world) : [])];
   if (mustGiveBack(world)) return giveBack(world);
   if (isTaken(world)) return loseLease(world);
-  // Such a host acquires nothing. A restarted agent only resumes the Lease that it has, which lets it forward a copy.
+  // Such a host acquires nothing. A restarted agent only resumes the Lease that it has, which lets it send disks.
   if (view.watchdog.expiring)
     return holder === "self" && view.storeReadable && state.epoch === undefined ? [{ state: { epoch } }] : [];
   // A deleted Lease does not mean that the host was fenced. Guests keep running, and the agent reacquires the Lease.

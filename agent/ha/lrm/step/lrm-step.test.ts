@@ -267,22 +267,11 @@ test("no start or move begins without Lease, quorum, fresh objects and an armed 
     if (!effects.some((effect) => effect.type === "start" || effect.type === "move")) return;
     assert.equal(given.lease.holder, "self");
     assert.equal(given.lease.epoch, after.epoch ?? before.epoch);
-    assert.ok(given.quorate && given.storeReadable && !given.watchdog.expiring && !given.disarmed);
-    if (effects.some((effect) => effect.type === "start")) assert.ok(given.watchdog.armed);
+    assert.ok(given.quorate && given.storeReadable && !given.disarmed);
+    if (effects.some((effect) => effect.type === "start")) assert.ok(given.watchdog.armed && !given.watchdog.expiring);
+    if (given.watchdog.expiring)
+      assert.deepEqual([given.guests.web.state, given.guests.web.running], ["Relocate", false]);
   });
-});
-
-test("a host whose watchdog did not fire forwards a copy, and moves nothing else", () => {
-  const moves = (change, holder = "self") => {
-    const command = { uid: "u1", target: "n2", data: { run: 1 } };
-    const guests = { web: guest({ state: "Relocate", running: false, command, ...change }) };
-    const given = view({ guests, lease: { holder, epoch: 1 }, watchdog: { armed: true, expiring: true } });
-    return types(step(initialLrmState(), given).effects).includes("move");
-  };
-  assert.equal(moves({}), true);
-  for (const change of [{ running: true }, { running: "unknown" }, { command: { uid: "u1", target: "n2" } }])
-    assert.equal(moves(change), false);
-  assert.equal(moves({}, "crm"), false);
 });
 
 test("a step that begins work releases nothing, and begins one piece of work per guest", async () => {

@@ -85,7 +85,9 @@ export function shutDown(world: World): readonly Change[] {
   if (stopping.length > 0 || workRuns(world)) return stopping;
   // Release the Lease and disarm the watchdog only if HA is paused (`Freeze`) for every HA guest that still runs here.
   const isKept = (id: string) => !stops && plan === "freeze" && named(world.view.guests, id)?.state === "Freeze";
-  return runningHere(world.view).every(isKept) ? [...release("shutdown", world), EXIT] : [EXIT];
+  // An expiring watchdog cannot be closed, and the next agent could not acquire a released Lease.
+  const mayRelease = !world.view.watchdog.expiring && runningHere(world.view).every(isKept);
+  return mayRelease ? [...release("shutdown", world), EXIT] : [EXIT];
 }
 
 /** Whether a shutdown stops the guests. If HA is only paused (`freeze`), they keep running through an agent restart. */
