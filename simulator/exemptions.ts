@@ -88,6 +88,12 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
     see: "how-to/maintenance.md#work-on-the-cluster-network",
     applies: ({ details }) => details.isDisarmed === true,
   },
+  "locked-by-hand": {
+    rules: /^data\.unused/,
+    because: "the Guest has the lock that a user set, which blocks its start",
+    see: "reference/locks.md#lock-a-guest-by-hand",
+    applies: ({ details }) => details.isLocked === true,
+  },
   "device-required": {
     rules: /^late-fence/,
     because: "only its fence device may fence this host",

@@ -41,6 +41,7 @@ import { nodesByAffinity } from "../eligible-nodes.ts";
 import { KNOWN_MS, ROUNDED_MS } from "../exemption-causes.ts";
 import type { Judge } from "../judge.ts";
 import { interruptedRestore } from "../protection/operations.ts";
+import type { Op } from "../scenario.ts";
 import type { Stage } from "../stage.ts";
 import { UsableCopies } from "../storage-moves/move-rules.ts";
 import { SyncRules } from "../sync/rules.ts";
@@ -398,7 +399,8 @@ export class DataRules implements DiskObserver {
     // A disarm waits for a failover that has begun, so that failover must still finish in time.
     const delaysDisarm = !cluster?.status?.disarm?.agreed && ["Fence", "Recovery"].includes(status?.state ?? "");
     const isDisarmed = !withoutHa && cluster?.spec.ha.disarm !== undefined && !delaysDisarm;
-    if (known.circumstances !== circumstances || !isCalm || isDisarmed)
+    const isLocked = this.#isLockedByHand(guest);
+    if (known.circumstances !== circumstances || !isCalm || isDisarmed || isLocked)
       Object.assign(known, { since: time.now, circumstances });
     this.#down.set(guest, known);
     const backoff = withoutHa ? Math.min(known.since - (guest.newest?.at ?? 0), LONGEST_BACKOFF_MS) : 0;
@@ -411,12 +413,19 @@ export class DataRules implements DiskObserver {
       has,
       newest: numberOf(guest.newest),
       isDisarmed,
+      isLocked,
       unfenced,
       since: known.since,
     };
     const lateMs = time.now - known.since - limit;
-    const hadFault = !isDisarmed && lateMs <= 0;
+    const hadFault = !isDisarmed && !isLocked && lateMs <= 0;
     this.#judge.check("data.unused", guest.name, time.now - known.downSince > limit && { ...shown, hadFault, lateMs });
+  }
+
+  #isLockedByHand(guest: Writer): boolean {
+    const { lock } = this.#guestStatus(guest) ?? {};
+    const isEdit = ({ op, service }: Op) => /^service\.(un)?lock$/.test(op) && service === guest.name;
+    return lock !== undefined && lock.toLowerCase() === this.#judge.ops.findLast(isEdit)?.lock;
   }
 
   #resource({ name }: Pick<Writer, "name">): AnyResource | undefined {
