@@ -31,6 +31,7 @@ import {
   implicitResource,
   MIGRATIONS,
   type Migration,
+  manualLock,
   placedVolumes,
   REPLICATION_JOBS,
   syncJobOf,
@@ -423,7 +424,7 @@ export class DataRules implements DiskObserver {
   }
 
   #isLockedByHand(guest: Writer): boolean {
-    const { lock } = this.#guestStatus(guest) ?? {};
+    const lock = manualLock(this.#world.api.peek(GUESTS, { namespace: NAMESPACE, name: guest.name }));
     const isEdit = ({ op, service }: Op) => /^service\.(un)?lock$/.test(op) && service === guest.name;
     return lock !== undefined && lock.toLowerCase() === this.#judge.ops.findLast(isEdit)?.lock;
   }

@@ -451,6 +451,15 @@ test("a shutdown follows the policy", () => {
   assert.equal(choosePlan("agent-restart", "migrate"), "freeze");
 });
 
+test("an agent that restarts releases its Lease, unless its watchdog is expiring", () => {
+  const effects = (expiring: boolean) => {
+    const shutdown = { kind: "agent-restart", policy: "conditional" } as const;
+    const given = view({ guests: {}, shutdown, watchdog: { armed: true, expiring } });
+    return types(step(active, given).effects).filter((type) => type === "releaseLease" || type === "exit");
+  };
+  assert.deepEqual([false, true].map(effects), [["releaseLease", "exit"], ["exit"]]);
+});
+
 const goesDown = (kind: "reboot" | "power-off", policy: "conditional" | "migrate" = "conditional") => ({
   shutdown: { kind, policy },
 });
