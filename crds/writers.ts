@@ -411,7 +411,7 @@ export const WRITERS: readonly Writer[] = [
       annotation(INSTANCE_ID_ANNOTATION),
       annotation(WITHOUT_PEER_ANNOTATION),
       annotation(REQUEST_ANNOTATION),
-      ...status("nodeName", "vmid", "adoptedFrom", "lastNodeName", "volumes", "run", "hardware"),
+      ...status("nodeName", "vmid", "adoptedFrom", "lastNodeName", "volumes", "run", "historyTime", "hardware"),
     ],
     creates: true,
   },

@@ -11,6 +11,7 @@ import {
   MAX_UIDS,
   MIRROR_ANNOTATION,
   type MirroredDefinition,
+  nextHistoryTime,
   POLICY_LABEL,
   PROVISIONED_ANNOTATION,
   REQUEST_ANNOTATION,
@@ -126,7 +127,11 @@ function withDisks(
     vmid,
     volumes: [...here, ...others],
     ...(adoptedFrom.length > 0 && { adoptedFrom }),
-    ...(run > (status.run?.number ?? 0) && { run: { number: run } }),
+    // The time must change with the disks, or a storage move from before the promotion would seem to be erased.
+    ...(run > (status.run?.number ?? 0) && {
+      run: { number: run },
+      ...(status.historyTime && nextHistoryTime({ status })),
+    }),
     ...(hardware !== undefined &&
       hardware.revision >= (status.hardware?.revision ?? 0) && { hardware: { generationId: null, ...hardware } }),
   };

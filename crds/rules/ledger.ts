@@ -104,7 +104,7 @@ function laterHistory(run: LedgerRun, status: Guest["status"]): LedgerRun {
 }
 
 /** The `historyTime` of the guest's next run. It exceeds the last one, even if a clock was set back. */
-export function nextHistoryTime({ status }: Guest, wallMs = 0): { historyTime: string } {
+export function nextHistoryTime({ status }: Pick<Guest, "status">, wallMs = 0): { historyTime: string } {
   return { historyTime: toSeconds(Math.max(wallMs, Date.parse(status?.historyTime ?? "") + 1000 || 0)) };
 }
 
