@@ -166,8 +166,8 @@ export function conflictOf(holder: Holder, request: Holder & { readonly operatio
   if (holder.operation === "Handover" && request.operation === "Synchronous") return "Runs";
   if (holder.operation === "Synchronous" && request.keepsSession) return "Runs";
   if (request.operation === "Synchronous" && holder.keepsSession) return "Runs";
-  // A waiting restore would abort and block the final sync, for which an isolated host's failover waits.
-  if (request.operation === "Restore" && holder.lacksQuorum?.()) return "Refused";
+  // Such a request would block the final sync while it waits, and an isolated host's failover needs that sync.
+  if (holder.lacksQuorum?.() && conflictOf({ operation: "Replication" }, request) === "Aborts") return "Refused";
   if (holder.operation === "Synchronous") return OUT_OF_SYNC.includes(request.operation) ? "Aborts" : "Runs";
   if (request.operation === "Synchronous")
     return holder.operation in STATES || OUT_OF_SYNC.some((each) => each === holder.operation) ? "Waits" : "Runs";

@@ -86,6 +86,14 @@ describe("the conflict table", () => {
       assert.notEqual(conflictOf({ operation }, { operation: "Start" }), "Waits");
   });
 
+  it("refuses what would hold up the final sync while it waits for a session without quorum", () => {
+    const session = { operation: "Synchronous", lacksQuorum: () => true } as const;
+    assert.deepEqual(
+      operations.filter((operation) => conflictOf(session, { operation }) === "Refused"),
+      ["Restore", "MigrationCutover", "Promotion", "VolumeSwitch"],
+    );
+  });
+
   it("has no deadlock for operations that hold one lock while they request the next", () => {
     // A switch is requested only with the lock of a move, which both abort.
     for (const [held, next] of [
