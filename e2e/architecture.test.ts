@@ -75,7 +75,7 @@ describe("the architecture rules", () => {
         only: [
           /^crds\//,
           /^lib\/kube\/index\.ts$/,
-          /^lib\/(errors|memo|named)\.ts$/,
+          /^lib\/(errors|memo|named|timestamp)\.ts$/,
           /^node:(fs|path)$/,
           /^(js-yaml|json-schema-to-typescript)$/,
         ],
@@ -86,7 +86,7 @@ describe("the architecture rules", () => {
         only: [
           /^lib\/kube\//,
           /^crds\/index\.ts$/,
-          /^lib\/(backoff|errors|clock|live-set|log|named|recent-map|remote-clock)\.ts$/,
+          /^lib\/(backoff|errors|clock|live-set|log|named|recent-map|remote-clock|timestamp)\.ts$/,
           /^node:/,
           /^(@kubernetes\/client-node(\/dist\/config\.js)?|js-yaml|prom-client\/lib\/\w+\.js|ws)$/,
         ],

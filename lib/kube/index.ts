@@ -4,6 +4,7 @@
  */
 
 export { backoffMs } from "../backoff.ts";
+export { rfc3339 } from "../timestamp.ts";
 export {
   ApiError,
   ConflictError,
@@ -61,7 +62,7 @@ export {
   registry,
   serveHealth,
 } from "./metrics.ts";
-export { microTime, rfc3339 } from "./micro-time.ts";
+export { microTime } from "./micro-time.ts";
 export { reconcileAges, WorkQueue, type WorkQueueOptions } from "./queue.ts";
 export {
   type Applied,

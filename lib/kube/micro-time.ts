@@ -2,8 +2,3 @@
 export function microTime(wallMs: number): string {
   return new Date(wallMs).toISOString().replace("Z", "000Z");
 }
-
-/** Formats Unix milliseconds as a Kubernetes timestamp, which has whole seconds. */
-export function rfc3339(wallMs: number): string {
-  return new Date(wallMs).toISOString().replace(/\.\d+Z$/, "Z");
-}
