@@ -228,6 +228,7 @@ export {
   mayNeedSyncCopy,
   NEWEST,
   type NodeData,
+  rankAfterFork,
   rankAmong,
   rankOf,
   UNKNOWN_TIME,

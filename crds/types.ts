@@ -3849,6 +3849,11 @@ export interface GuestStatus {
    */
   historyTime?: string;
   /**
+   * The last run that the controllers renumbered, because an abandoned history had reached its number. A failover
+   * prefers its copies to the abandoned disks.
+   */
+  fork?: GuestFork;
+  /**
    * The run number that the last live migration set aside for its target, which begins that run without the API server.
    */
   reservedRun?: number;
@@ -4251,6 +4256,21 @@ export interface SyncRecord {
    * Details of the reason. With InSync, a warning about the storages.
    */
   message?: string;
+}
+
+/**
+ * The last run that the controllers renumbered, because an abandoned history had reached its number. A failover
+ * prefers its copies to the abandoned disks.
+ */
+export interface GuestFork {
+  /**
+   * The run's new number. Its copies keep the former one until they are updated.
+   */
+  run: number;
+  /**
+   * When the run began.
+   */
+  historyTime: string;
 }
 
 /**

@@ -187,7 +187,7 @@ export const WRITERS: readonly Writer[] = [
     sets: [
       annotation(PROVISIONED_ANNOTATION),
       annotation(ADOPT_ANNOTATION),
-      ...status("adoptedFrom", "lastNodeName", "run", "historyTime", "volumes"),
+      ...status("adoptedFrom", "lastNodeName", "run", "historyTime", "fork", "volumes"),
       ...conditions("Ready", "VmidUnique"),
     ],
   },

@@ -3,25 +3,21 @@ import {
   type Guest,
   type GuestVolumeStatus,
   hadDisks,
-  isAgentOf,
+  historyLead,
   isNewVolume,
-  LEDGER_ANNOTATION,
   type LedgerEntry,
   type LedgerRun,
   MANAGERS,
   MIRROR_ANNOTATION,
-  MOVES_ANNOTATION,
   missingMirror,
   missingRun,
   missingSuccessors,
-  nodeOfLease,
-  parseLedger,
-  parseMoves,
   releasesOf,
   uidsOf,
   volumesOf,
 } from "../../crds/index.ts";
-import { type Lease, leaseHolder, patch } from "../../lib/kube/index.ts";
+import { type Lease, patch } from "../../lib/kube/index.ts";
+import { entriesIn, reportsOf } from "../ha/index.ts";
 import { apart, type Controller, type Work } from "../runtime/index.ts";
 import { markProvisioned } from "./controller.ts";
 
@@ -33,7 +29,7 @@ export function ledgersController(): Controller<never, Record<never, never>> {
   return {
     name: "ledgers",
     reads: {
-      leases: (lease) => JSON.stringify([entriesIn(lease), migratingIn(lease)]),
+      leases: (lease) => JSON.stringify(lease === undefined ? [[], []] : [entriesIn(lease), migratingIn(lease)]),
       guests: (guest) => (guest === undefined ? "" : comparedFields(guest)),
     },
     gather: {},
@@ -45,15 +41,8 @@ export function ledgersController(): Controller<never, Record<never, never>> {
   };
 }
 
-function entriesIn(lease: Lease | undefined): LedgerEntry[] {
-  const { name = "", annotations } = lease?.metadata ?? {};
-  return nodeOfLease(name) === undefined ? [] : parseLedger(annotations?.[LEDGER_ANNOTATION]);
-}
-
-function migratingIn(lease: Lease | undefined): string[] {
-  if (lease === undefined || !isAgentOf(nodeOfLease(lease.metadata.name) ?? "", leaseHolder(lease))) return [];
-  const moves = [...(parseMoves(lease.metadata.annotations?.[MOVES_ANNOTATION]) ?? [])];
-  return moves.flatMap(([guest, { phase }]) => (phase === "Ended" ? [] : guest));
+function migratingIn(lease: Lease): string[] {
+  return (reportsOf(lease) ?? []).flatMap(({ guest, phase, isHeld }) => (isHeld && phase !== "Ended" ? guest : []));
 }
 
 interface Facts {
@@ -85,16 +74,17 @@ function repair(guest: Guest, { entries, guests, migrating }: Facts): Work | und
   }
   const run = missingRun(guest, entries);
   if (run !== undefined) {
+    const lead = historyLead(run, guest.status);
     // Within the current history, a higher number would make a live migration's reserved run look like a past one.
-    const isCurrent = run.historyTime !== undefined && run.historyTime === guest.status?.historyTime;
-    if (isCurrent && migrating.includes(guest.metadata.name)) return undefined;
+    if (lead === 0 && migrating.includes(guest.metadata.name)) return undefined;
     // A guest that has run has disks. Record that first, or its next start could create empty ones on another node.
     if (!hadDisks(guest) && volumesOf(guest).length > 0) return markProvisioned(guest);
     const startTime = guest.status?.startTime ?? null;
-    const isLater = Date.parse(run.historyTime ?? "") > Date.parse(guest.status?.historyTime ?? "");
-    const volumes = listedVolumes(guest, run)?.map((volume) => withMove(withNode(volume, run), run, isLater));
-    const { nodeName: lastNodeName, number, historyTime = null } = run;
-    const status = { lastNodeName, run: { number, startTime }, historyTime, ...(volumes && { volumes }) };
+    const volumes = listedVolumes(guest, run)?.map((volume) => withMove(withNode(volume, run), run, lead > 0));
+    const { nodeName: lastNodeName, number, historyTime = null, fork = null } = run;
+    // The Guest's fork is void if it belongs to a history that is being abandoned.
+    const history = { historyTime, ...((fork || lead > 0) && { fork }) };
+    const status = { lastNodeName, run: { number, startTime }, ...history, ...(volumes && { volumes }) };
     return patch(GUESTS, guest.metadata, { metadata: { uid, resourceVersion }, status }, MANAGERS.guests, "status");
   }
   const mirrorId = missingMirror(guest, entries);

@@ -4,7 +4,7 @@ import {
   GUESTS,
   GUESTS_ANNOTATION,
   MANAGERS,
-  nextHistoryTime,
+  newRun,
   nodeLeaseName,
   parseRunningGuests,
 } from "../../crds/index.ts";
@@ -193,9 +193,7 @@ async function recordArrival(
   if (guest === undefined || !isSame || (last?.number ?? 0) >= number)
     throw new QuorateError("BindingChanged", `Guest "${name}" has changed; its arrival on ${node} is decided again`);
   requireMayAct(context);
-  const run = { number, ...(startTime !== undefined && { startTime }) };
-  // No clock: an etcd restore can bring the reports back, and the repeated record must not outrank later runs.
-  const given = { nodeName: node, lastNodeName: node, run, ...(guest.status?.historyTime && nextHistoryTime(guest)) };
+  const given = { nodeName: node, lastNodeName: node, ...newRun(guest, number, startTime) };
   await execute(client, rebind(guest, given, rfc3339(context.clock.wallMs())), { signal });
 }
 

@@ -3,13 +3,14 @@
  * to older data then needs consent. Pure.
  */
 import {
+  type ChosenData,
   type DataSources,
   disksOf,
   type Guest,
   type GuestVolume,
   newVolumes,
   precedesSealed,
-  rankOf,
+  rankAfterFork,
   requiredVolumes,
   UNKNOWN_TIME,
   type UsableData,
@@ -71,6 +72,7 @@ function ofReturnedVolumes(guest: Guest, { cluster, jobs }: DataSources): Requir
 
 /** A node reports synchronous writes on a working storage, but lacks another volume or its storage. */
 function ofUnusableNodes(guest: Guest, data: LocatedData, { cluster, inventories }: DataSources): Requirement[] {
+  const rankOf = (of: ChosenData) => rankAfterFork(guest.status?.fork, of);
   return inventories.flatMap(({ metadata, status }) => {
     const found = data[metadata.name];
     if (found === undefined || "rank" in found) return [];

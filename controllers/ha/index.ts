@@ -304,4 +304,6 @@ function leaseFingerprint(lease: Lease | undefined): string {
 }
 
 export { ClusterCrm } from "./cluster-crm.ts";
+export { entriesIn } from "./lease-ledgers.ts";
+export { reportsOf } from "./live-moves.ts";
 export { unattended, unattendedController } from "./unattended.ts";

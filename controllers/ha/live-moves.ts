@@ -25,7 +25,7 @@ interface Report extends MoveReport {
 }
 
 /** Parses a Lease's live migration reports. Undefined if the agent is too old for live migration. */
-const reportsOf = onceForEach((lease: Lease): Report[] | undefined => {
+export const reportsOf = onceForEach((lease: Lease): Report[] | undefined => {
   const node = nodeOfLease(lease.metadata.name) ?? "";
   const isHeld = isAgentOf(node, leaseHolder(lease));
   const moves = parseMoves(lease.metadata.annotations?.[MOVES_ANNOTATION]);

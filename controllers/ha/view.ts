@@ -11,8 +11,10 @@ import {
   isCordoned,
   isOnDemand,
   jobsByGuest,
+  type LedgerEntry,
   MODE_ANNOTATION,
   manualLock,
+  missingRun,
   mustStop,
   parseRequest,
   resourcesOf,
@@ -27,6 +29,7 @@ import { Memo } from "../../lib/memo.ts";
 import { nodeWithoutLoad } from "../runtime/index.ts";
 import { complaints } from "./complaints.ts";
 import { type DataPlaces, dataOf } from "./data-loss.ts";
+import { entriesIn } from "./lease-ledgers.ts";
 import { insistsOnLive, LiveMigrationView } from "./live-moves.ts";
 import { type ClusterObjects, leaseOf } from "./objects.ts";
 import { groupsOf, policyOf, rulesOf } from "./placement-view.ts";
@@ -202,6 +205,7 @@ function guestViews(
   );
   const mirrors = new Map(objects.guestMirrors?.map((mirror) => [mirror.metadata.name, mirror]));
   const offers = nodeOffers.get(objects.cluster.spec, objects.nodes.map(nodeWithoutLoad), () => ({}));
+  const entries = objects.leases.flatMap(entriesIn);
   const views: Record<string, GuestView> = {};
   for (const resource of resourcesOf(objects)) {
     const name = resource.metadata.name;
@@ -223,6 +227,7 @@ function guestViews(
       ...dataOf(resource, guest, jobs.get(name) ?? [], places, mirrors.get(name)),
       ...(fixed.oldestData !== undefined && { oldestData: fixed.oldestData }),
       ...stability(resource, guest, wallMs),
+      ...unrepairedFork(guest, entries),
       ...moves.ofGuest(guest, runsOn),
       ...(load === undefined ? {} : { measured: load }),
       ...(runsOn === undefined ? {} : { runsOn }),
@@ -239,6 +244,11 @@ function stoppedByMirror({ request: _, ...unheld }: GuestView, { status }: AnyRe
   // Delay the stop of a manually started guest until the CRM records it as Started, or no stop command would be sent.
   const isUnnoticed = isOnDemand(view.withoutHa) && view.running && (status?.state ?? "Stopped") === "Stopped";
   return isUnnoticed ? view : { ...view, withoutHa: "Halted", requested: "Stopped" };
+}
+
+function unrepairedFork(guest: Guest, entries: readonly LedgerEntry[]): Pick<GuestView, "isForked"> {
+  const fork = entries.length === 0 ? undefined : missingRun(guest, entries)?.fork;
+  return fork !== undefined && fork.run !== guest.status?.fork?.run ? { isForked: true } : {};
 }
 
 function readiness(guest: Guest): Pick<GuestView, "isUnready" | "isUnreported"> {

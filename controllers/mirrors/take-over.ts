@@ -11,7 +11,7 @@ import {
   MAX_UIDS,
   MIRROR_ANNOTATION,
   type MirroredDefinition,
-  nextHistoryTime,
+  newRun,
   POLICY_LABEL,
   PROVISIONED_ANNOTATION,
   REQUEST_ANNOTATION,
@@ -127,11 +127,7 @@ function withDisks(
     vmid,
     volumes: [...here, ...others],
     ...(adoptedFrom.length > 0 && { adoptedFrom }),
-    // The time must change with the disks, or a storage move from before the promotion would seem to be erased.
-    ...(run > (status.run?.number ?? 0) && {
-      run: { number: run },
-      ...(status.historyTime && nextHistoryTime({ status })),
-    }),
+    ...(run > (status.run?.number ?? 0) && newRun({ status }, run)),
     ...(hardware !== undefined &&
       hardware.revision >= (status.hardware?.revision ?? 0) && { hardware: { generationId: null, ...hardware } }),
   };

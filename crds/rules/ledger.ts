@@ -2,9 +2,10 @@
  * A ledger is a host's local record of guests' run numbers and mirrors. If it is newer than a Guest object, etcd was
  * restored from a backup.
  */
+import { rfc3339 } from "../../lib/timestamp.ts";
 import { findCondition } from "../conditions.ts";
 import { STORE_WENT_BACK } from "../names.ts";
-import type { Cluster, Guest, GuestVolumeStatus } from "../types.ts";
+import type { Cluster, Guest, GuestFork, GuestStatus, GuestVolumeStatus } from "../types.ts";
 import { MAX_UIDS } from "./adoption.ts";
 import { uidsOf } from "./guest-disks.ts";
 import { RELEASE_ANNOTATIONS } from "./mirror-releases.ts";
@@ -28,6 +29,8 @@ export interface LedgerRun {
   readonly nodeName: string;
   /** The Guest's `status.historyTime` in this run. */
   readonly historyTime?: string;
+  /** The Guest's `status.fork`. */
+  readonly fork?: GuestFork;
   /** The storage of each volume, and how often it was moved. */
   readonly moved?: readonly MovedVolume[];
   /** The volumes in the Guest's status. A removed one names the node where its disk stayed. */
@@ -97,15 +100,33 @@ export function missingRun({ metadata, status }: Guest, entries: readonly Ledger
  * Within one branch, times and numbers increase together, whatever the clocks do.
  */
 function laterHistory(run: LedgerRun, status: Guest["status"]): LedgerRun {
-  const { lastNodeName: nodeName = "", historyTime = "", run: known } = status ?? {};
-  const lead = Date.parse(run.historyTime ?? "") - Date.parse(historyTime);
-  if (lead > 0) return { ...run, number: Math.max(run.number, (known?.number ?? 0) + 1) };
-  return lead < 0 && run.nodeName !== nodeName ? { number: run.number + 1, nodeName, historyTime } : run;
+  const { lastNodeName: nodeName = "", historyTime = "", run: { number = 0 } = {} } = status ?? {};
+  const lead = historyLead(run, status);
+  if (lead > 0 && run.number <= number) return renumbered(run, number + 1);
+  return lead < 0 && run.nodeName !== nodeName ? renumbered({ number, nodeName, historyTime }, run.number + 1) : run;
 }
 
-/** The `historyTime` of the guest's next run. It exceeds the last one, even if a clock was set back. */
-export function nextHistoryTime({ status }: Pick<Guest, "status">, wallMs = 0): { historyTime: string } {
-  return { historyTime: toSeconds(Math.max(wallMs, Date.parse(status?.historyTime ?? "") + 1000 || 0)) };
+function renumbered(run: LedgerRun, number: number): LedgerRun {
+  return { ...run, number, fork: { run: number, historyTime: run.historyTime ?? "" } };
+}
+
+/** How many ms later than the Guest's the run's history is. NaN unless both have a time. */
+export function historyLead({ historyTime = "" }: LedgerRun, status: Guest["status"]): number {
+  return Date.parse(historyTime) - Date.parse(status?.historyTime ?? "");
+}
+
+/**
+ * The status of a run that changes the guest's disks. Its time exceeds the last one, even if a clock was set back.
+ * @param wallMs omitted if an etcd restore can make the write repeat, which must not outrank later runs
+ */
+export function newRun(
+  { status: { historyTime } = {} }: Pick<Guest, "status">,
+  number: number,
+  startTime?: string,
+  wallMs = 0,
+): Pick<GuestStatus, "run" | "historyTime"> {
+  const timeMs = Math.max(wallMs, Date.parse(historyTime ?? "") + 1000 || 0);
+  return { run: { number, ...(startTime && { startTime }) }, ...(timeMs > 0 && { historyTime: rfc3339(timeMs) }) };
 }
 
 /**
@@ -179,17 +200,18 @@ function isEntry(value: unknown): value is LedgerEntry {
 }
 
 function isRun(run: LedgerEntry["run"]): boolean {
-  const { number, nodeName, historyTime, moved = [], volumes = [] } = run ?? {};
+  const { number, nodeName, historyTime, fork, moved = [], volumes = [] } = run ?? {};
   const isMove = (one?: MovedVolume) =>
     isText(one?.storageName, 40) && [one?.moveCount, one?.movedInRun].every(isCount);
   const isPlaced = (one?: PlacedVolume) =>
     isText(one?.name, 63) && isText(one?.lastNodeName ?? "", 63) && (one?.detached ?? true) === true;
   const hasValidVolumes =
     Array.isArray(moved) && moved.every(isMove) && Array.isArray(volumes) && volumes.every(isPlaced);
-  const hasValidTime = historyTime === undefined || toSeconds(Date.parse(historyTime) || 0) === historyTime;
-  return isCount(number) && isText(nodeName, 63) && hasValidTime && hasValidVolumes;
+  const hasValidTime = historyTime === undefined || isTime(historyTime);
+  const hasValidFork = fork === undefined || (isCount(fork?.run) && isTime(fork.historyTime));
+  return isCount(number) && isText(nodeName, 63) && hasValidTime && hasValidFork && hasValidVolumes;
 }
 
 const isText = (value: unknown, longest: number) => typeof value === "string" && value.length <= longest;
 const isCount = (value = -1) => Number.isInteger(value) && value >= 0 && value <= MAX_RUN;
-const toSeconds = (wallMs: number) => `${new Date(wallMs).toISOString().slice(0, 19)}Z`;
+const isTime = (value: string) => rfc3339(Date.parse(value) || 0) === value;

@@ -106,3 +106,21 @@ it("a start takes the chosen data or newer ones", () => {
   assert.deepEqual(takes(later), [true, true, false, false]);
   assert.deepEqual(takes(earlier), [true, true, true, false]);
 });
+
+it("the copies of a renumbered run rank above abandoned disks, and each history keeps its order", () => {
+  const status = { run: { number: 7, startTime: time(5) }, fork: { run: 7, historyTime: time(5) } };
+  const own = (run, minute) => copy(run, undefined, minute, { role: "Own", final: true });
+  const abandoned = [own(3, 4), own(6, 4), copy(3, 500, 4)];
+  const pairs = [
+    ...abandoned.map((disk) => [disk, copy(3, 1, 5)]),
+    [copy(3, 1, 4), copy(3, 2, 3)],
+    [copy(3, 1, 1), own(6, 4)],
+    [copy(3, 1, 9), copy(3, 2, 6)],
+    [copy(3, 2, 9), own(3, 5)],
+    [copy(3, 50, 9), copy(7, 1, 1)],
+  ];
+  for (const [lower, higher] of pairs) {
+    const [, n2, n3] = find({ status, n2: [lower], n3: [higher] });
+    assert.ok(n2.rank < n3.rank, JSON.stringify([lower, higher]));
+  }
+});

@@ -1,6 +1,15 @@
 /** Locates a guest's newest data, for placement, conditions, the plugin, removals and the agent's start check. Pure. */
 
-import type { ChosenData, Cluster, DiskInventory, DiskReport, Guest, GuestVolume, ReplicationJob } from "../types.ts";
+import type {
+  ChosenData,
+  Cluster,
+  DiskInventory,
+  DiskReport,
+  Guest,
+  GuestFork,
+  GuestVolume,
+  ReplicationJob,
+} from "../types.ts";
 import { awaitsImport, isNewestOn, newVolumes, requiredVolumes, uidsOf, volumesOf } from "./guest-disks.ts";
 import { predatesRestore } from "./ledger.ts";
 import { isSealed, precedesSealed, syncInForce } from "./sync.ts";
@@ -48,6 +57,8 @@ export const UNKNOWN_TIME = 1;
 export const NEWEST: UsableData = { is: "Newest", rank: Infinity, time: Infinity, chosen: { newest: true } };
 /** Copies are ordered by `run number * RUN_RANKS + snapshot number`, so this must exceed any snapshot number. */
 const RUN_RANKS = 2 ** 32;
+/** Exceeds any run number. */
+const RUN_NUMBERS = 2 ** 21;
 
 /** The guest's current or last run number. Undefined if it was started by an older agent that assigns none. */
 export function currentRun({ status }: Guest): number | undefined {
@@ -75,6 +86,9 @@ export function dataByNode(guest: Guest, nodes: readonly string[], sources: Data
       state === "InSync" && id === data.sessionId && !predatesRestore(sources.cluster, data.chosen.dataTime);
     found.set(node, aboveItsSnapshots(data, [...found.values()], isLast));
   }
+  const { fork } = guest.status ?? {};
+  for (const [node, data] of fork ? found : [])
+    if (data.is === "Older") found.set(node, { ...data, rank: rankAfterFork(fork, data.chosen, data.rank) });
   return found;
 }
 
@@ -207,6 +221,15 @@ function usable(
 /** Orders a guest's copies by run number, then by the snapshot's number within that guest run. Higher is newer. */
 export function rankOf({ run = 0, sequence = 0, final }: ChosenData): number {
   return run * RUN_RANKS + (final === true ? RUN_RANKS - 1 : sequence);
+}
+
+/**
+ * Ranks the data from before a renumbered run below all others, and keeps their order. They may belong to an abandoned
+ * history with higher numbers than that run's copies have.
+ */
+export function rankAfterFork(fork: GuestFork | undefined, data: ChosenData, rank = rankOf(data)): number {
+  const isBefore = fork && (data.run ?? 0) < fork.run && Date.parse(data.dataTime ?? "") < Date.parse(fork.historyTime);
+  return isBefore ? rank / RUN_NUMBERS : rank;
 }
 
 /** Whether a guest can start from the disk. A disk that it once ran on (`Own`) needs a run number to show its age. */

@@ -188,6 +188,58 @@ describe("a guest that has moved since the backup of etcd", () => {
       80: power(false, "node2"),
       82: [restore, power(true, "node1", "node3")],
     };
+    const FAILS = { 140: power(true, "node2"), 160: power(false, "node1") };
+    const FAILS_FIRST = { 140: FAILS[160], 160: FAILS[140] };
+    const HIGHER = { 60: want("stopped"), 70: want("started") };
+    const UNSENT = { 138: { op: "transfer.link", node: "node1", up: false } };
+    const FAILOVERS = {
+      "after node2 has returned": FAILS,
+      ...(LONG && {
+        "before node2 returns": FAILS_FIRST,
+        "before node2 returns with a higher number": { ...HIGHER, ...FAILS_FIRST },
+        "and another restore erases the repair": {
+          ...FAILS,
+          135: MOVED[20],
+          160: power(false, ...THREE),
+          162: [restore, power(true, "node2", "node3")],
+        },
+      }),
+    };
+    for (const [when, steps] of Object.entries(FAILOVERS))
+      it(`prefers a copy from node1 to the abandoned disks if node1 fails ${when}`, async () => {
+        const guest = { writes_every: 1, jobs: { ...DAILY.jobs, node3: { interval: 10 } } };
+        const { starts } = await play({ guest, steps: { ...OVERRIDDEN, ...UNSENT, ...steps }, until: 215 });
+        assert.equal(starts.at(-1)[0], "node3");
+      });
+
+    if (LONG)
+      it("forwards a copy from node1 to a node with a copy of the abandoned disks", async () => {
+        const [hosts, majority] = [
+          [...THREE, "node4", "node5"],
+          ["node1", "node3", "node5"],
+        ];
+        const steps = {
+          ...OVERRIDDEN,
+          ...HIGHER,
+          ...UNSENT,
+          15: power(false, ...majority),
+          20: { ...OVERRIDDEN[20], expected_votes: 2 },
+          40: majority.map((node) => ({ op: "node.confirm-off", node })),
+          80: power(false, "node2", "node4"),
+          82: [restore, power(true, ...majority)],
+          140: power(true, "node4"),
+          150: ["node3", "node5"].map((node) => ({ op: "maintenance", node, enable: true })),
+          160: FAILS[160],
+        };
+        const guest = { writes_every: 1, jobs: { ...DAILY.jobs, node3: { interval: 10 }, node4: { interval: 10 } } };
+        const events = await (await worldOf({ hosts, guest, steps, until: 215 })).run();
+        // No present host knows of the first history when the second begins, so that start shows no loss.
+        const violations = events.flatMap((event) => (event.class === "violation" ? [[event.kind, event.node]] : []));
+        assert.deepEqual(violations, [["data.loss-not-shown", "node1"]]);
+        const { node, record, newest } = events.findLast(({ kind }) => kind === "data.start");
+        assert.deepEqual([node, newest - record < 35], ["node4", true]);
+      });
+
     const ERASED = {
       "live migration": [{ op: "service.move", service, target: "node3", mode: "live" }, "node3"],
       "storage move": [{ op: "volume.move", service, storage: "fast" }, "node1"],
@@ -232,7 +284,7 @@ describe("a guest that has moved since the backup of etcd", () => {
 
     if (LONG)
       it("continues from the disks of node1 if a majority had started it there, which skips no numbers", async () => {
-        const steps = { ...OVERRIDDEN, 60: want("stopped"), 70: want("started"), ...RETURNS };
+        const steps = { ...OVERRIDDEN, ...HIGHER, ...RETURNS };
         const { starts } = await play({ guest: { writes_every: 1, ...DAILY }, steps, until: 195 });
         assert.deepEqual([starts.map(([node]) => node), starts.at(-1)[1]], [["node2", "node2", "node1", "node1"], 0]);
       });

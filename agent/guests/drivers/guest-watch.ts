@@ -12,7 +12,7 @@ import {
   guestsByName,
   NODE_CHANGED,
   NOT_CONFIRMED,
-  nextHistoryTime,
+  newRun,
   volumesOf,
 } from "../../../crds/index.ts";
 import { classify, QuorateError } from "../../../lib/errors.ts";
@@ -139,7 +139,7 @@ export class GuestWatch extends GuestPoll {
 
   /** The status of a run that writes to the disks here. */
   #newRun(guest: Guest, startTime: string | undefined): RunStatus {
-    return { run: runOf(this.#nextRun(guest), startTime), ...nextHistoryTime(guest, this.#options.clock.wallMs()) };
+    return newRun(guest, this.#nextRun(guest), startTime, this.#options.clock.wallMs());
   }
 
   #nextRun(guest: Guest): number {

@@ -35,6 +35,7 @@ const ENTRY = record({
       number: count,
       nodeName: text,
       historyTime: optional(text),
+      fork: optional(record({ run: count, historyTime: text })),
       moved: optional(list(MOVED)),
       volumes: optional(list(PLACED)),
     }),

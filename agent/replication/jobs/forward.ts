@@ -1,4 +1,4 @@
-import { isInFuture, precedesSealed, rankOf } from "../../../crds/index.ts";
+import { type GuestFork, isInFuture, precedesSealed, rankAfterFork } from "../../../crds/index.ts";
 import { systemClock } from "../../../lib/clock.ts";
 import { QuorateError } from "../../../lib/errors.ts";
 import {
@@ -23,7 +23,9 @@ import { RunLog } from "./run-log.ts";
 import { SnapshotMutex } from "./snapshot-mutex.ts";
 import { completeCopy, VolumeRun } from "./volume-run.ts";
 
-type Forwarding = Pick<ReplicationRequest, "job" | "source" | "target" | "volumes">;
+type Forwarding = Pick<ReplicationRequest, "job" | "source" | "target" | "volumes"> & {
+  readonly fork?: GuestFork | undefined;
+};
 
 /**
  * Replicates a copy to another node of this site, without taking a snapshot: a mirror's standby copy, or a job's copy
@@ -36,7 +38,7 @@ export function forward(
   given: Pick<ReplicationParts, "host" | "storage" | "target" | "clock">,
   signal: AbortSignal,
 ): Promise<number> {
-  const { job: asked, volumes, source, target } = request;
+  const { job: asked, volumes, source, target, fork } = request;
   const { clock = systemClock } = given;
   const isStandby = asked === ownerId(jobVmid(asked), "mirror");
   const parts = { ...given, quiesce: async () => async () => {}, record: async () => {} };
@@ -57,7 +59,7 @@ export function forward(
       return 0;
     const there = await parts.target.describe(volumes);
     const job = isStandby ? asked : (jobOfCopy(there) ?? asked);
-    if (isStandby ? there.some((copy, i) => isStandbyAhead(copy, here[i])) : isAhead(there, here)) return 0;
+    if (isStandby ? there.some((copy, i) => isStandbyAhead(copy, here[i])) : isAhead(there, here, fork)) return 0;
     if (!isStandby) here = await inheritDate(volumes, driverOf, here, newestStamp(there), clock.wallMs());
     const tidy: (() => Promise<unknown>)[] = [];
     let bytes = 0;
@@ -147,16 +149,17 @@ function newestStamp(volumes: readonly VolumeState[]): Stamp | undefined {
 }
 
 /** Whether the guest would start from later data on the other node. A disk that it ran on has its whole run. */
-function isAhead(there: readonly VolumeState[], here: readonly VolumeState[]): boolean {
+function isAhead(there: readonly VolumeState[], here: readonly VolumeState[], fork?: GuestFork): boolean {
   const stampOf = (volumes: readonly VolumeState[]) => {
     const own = volumes.find(({ replicaOf, stamp }) => replicaOf === undefined && stamp)?.stamp;
-    if (own !== undefined) return own.sequence === 0 ? { run: own.run, final: true } : own;
+    if (own !== undefined) return own.sequence === 0 ? { run: own.run, final: true, dataTime: own.dataTime } : own;
     return newestStamp(volumes);
   };
   const [theirs, ours] = [stampOf(there), stampOf(here)];
   if (precedesSealed(ours, theirs)) return true;
   // If the stamps do not order the two, the CRM's choice of this sender stands.
-  return ours !== undefined && !precedesSealed(theirs, ours, true) && rankOf(theirs ?? {}) > rankOf(ours);
+  if (ours === undefined || precedesSealed(theirs, ours, true)) return false;
+  return rankAfterFork(fork, theirs ?? {}) > rankAfterFork(fork, ours);
 }
 
 /**

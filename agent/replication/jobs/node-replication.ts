@@ -235,8 +235,14 @@ export class NodeReplication {
   async forwardCopy(guest: Guest, target: string, signal: AbortSignal): Promise<void> {
     const { node, storages, clock } = this.#options;
     const volumes = storages.localVolumes(guest);
-    const job = this.#jobIdTo(target, guest);
-    await forward({ job, source: node, target, volumes }, { ...(await this.#parts(target, guest)), clock }, signal);
+    const request = {
+      job: this.#jobIdTo(target, guest),
+      source: node,
+      target,
+      volumes,
+      fork: guest.status?.fork,
+    };
+    await forward(request, { ...(await this.#parts(target, guest)), clock }, signal);
   }
 
   /** Replicates a running guest without pausing it, for a live migration or synchronous replication. */

@@ -166,7 +166,7 @@ export function conflictOf(holder: Holder, request: Holder & { readonly operatio
   if (holder.operation === "Handover" && request.operation === "Synchronous") return "Runs";
   if (holder.operation === "Synchronous" && request.keepsSession) return "Runs";
   if (request.operation === "Synchronous" && holder.keepsSession) return "Runs";
-  // Such a request would block the final sync while it waits, and an isolated host's failover needs that sync.
+  // A waiting request that aborts replication runs would block the final sync, which an isolated host's failover needs.
   if (holder.lacksQuorum?.() && conflictOf({ operation: "Replication" }, request) === "Aborts") return "Refused";
   if (holder.operation === "Synchronous") return OUT_OF_SYNC.includes(request.operation) ? "Aborts" : "Runs";
   if (request.operation === "Synchronous")

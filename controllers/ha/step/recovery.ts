@@ -59,7 +59,7 @@ export function recover(guest: Case, world: World): Change | undefined {
   const [running, ...others] = world.policy.heedsWhatRuns ? (view.runsOn ?? []) : [];
   if (others.length > 0)
     return { events: [haEvent("guest.runs-twice", id, { nodes: [running, ...others].join(", ") })], to: "Error" };
-  if (running === undefined && waitsForTarget(guest)) return WAIT;
+  if (running === undefined && (view.isForked || waitsForTarget(guest))) return WAIT;
   const isRefused = view.data !== undefined && isOnline(world, record.node);
   if (isRefused && world.now - record.since < REPORT_GRACE) return WAIT;
   const known = running ?? boundElsewhere(guest, world);

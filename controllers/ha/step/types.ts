@@ -353,6 +353,8 @@ export interface GuestView {
   readonly wroteUntil?: number;
   /** The node on which a guest with local disks last ran, if that is not its bound node. */
   readonly ranOn?: string;
+  /** A host's ledger shows a second history of the guest. Its data cannot be ranked until the Guest is corrected. */
+  readonly isForked?: true;
   /** The target node of a Migration with `spec.force`. The user has accepted the age of that node's copy. */
   readonly forcedTo?: string;
   /** A forced Migration is running, even if it has already bound the guest to its target. */

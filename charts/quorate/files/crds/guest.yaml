@@ -2813,6 +2813,24 @@ spec:
                   description: >-
                     When the guest was last started or its disks were restored, by the API server's clock. Each run adds at least a second. It decides
                     between two histories of the guest after an etcd restore.
+                fork:
+                  type: object
+                  title: GuestFork
+                  description: >-
+                    The last run that the controllers renumbered, because an abandoned history had reached its number. A failover prefers its copies
+                    to the abandoned disks.
+                  required:
+                    - run
+                    - historyTime
+                  properties:
+                    run:
+                      type: integer
+                      format: int64
+                      description: The run's new number. Its copies keep the former one until they are updated.
+                    historyTime:
+                      type: string
+                      format: date-time
+                      description: When the run began.
                 reservedRun:
                   type: integer
                   format: int64
