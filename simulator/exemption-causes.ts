@@ -91,11 +91,10 @@ export function waitsInStartOrder({ subject, details, world: { recorder, time } 
 
 /** Whether the guest's start was ordered on such a host before that could report it, or needs the data there. */
 export function awaitsReset({ subject, details, world, health }: Case): boolean {
-  const { api, disks, nodes, clock } = world;
+  const { api, disks, clock } = world;
   const { status } = api.peek(HA_RESOURCES, { namespace: NAMESPACE, name: subject }) ?? {};
   const name = status?.nodeName ?? "";
-  const hasFailed = (node: string) =>
-    nodes.get(node)?.device.brokeInThisBoot === true && health.reportsFailedReset(node, 0);
+  const hasFailed = (node: string) => health.hasFailedReset(node);
   if (status?.state === "Recovery" && Object.keys(details.has ?? {}).every(hasFailed)) return true;
   if (!hasFailed(name)) return false;
   const orderedMsAgo = clock.wallMs() - Date.parse(status?.lastTransitionTime ?? "");

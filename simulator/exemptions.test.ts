@@ -82,6 +82,21 @@ test("a guest is exempt as unguarded only until it has run under an armed watchd
   assert.deepEqual(guarded, [false, true, false]);
 });
 
+test("a guest stays unguarded after a disarm if its host's watchdog has failed to fire", async () => {
+  const network = (up) => ({ op: "node.network", node: "n1", up });
+  const steps = {
+    10: [{ op: "watchdog.break", node: "n1" }, network(false)],
+    12: [{ op: "disarm", mode: "freeze" }],
+    60: [{ op: "arm" }, network(true)],
+    100: [{ op: "node.power", node: "n1", on: false }],
+  };
+  const late = (await play({}, steps, 125)).filter(({ kind, t }) => kind === "late-fence" && t > 100);
+  assert.deepEqual(
+    late.map(({ because }) => because),
+    [EXEMPTIONS.unguarded.because],
+  );
+});
+
 test("a hidden loss is found although the controllers had just restarted", async () => {
   const steps = {
     50: [

@@ -114,7 +114,7 @@ export class Health {
         if (!this.hasWatchdog(guest, name)) note(`ended ${guest} ${name}`, false);
     }
     const decides = this.controls(0) && !this.isRestoreUnsettled && isAdopted(this.#world.api);
-    this.guards.check((node) => decides && this.isOnline(node, 0));
+    this.guards.check((node) => decides && this.isOnline(node, 0) && !this.hasFailedReset(node));
     if (decides) this.#noteWitnesses();
     note("membership", decides && this.#isMembershipReported);
   }
@@ -122,6 +122,11 @@ export class Health {
   /** Whether the ClusterNode has shown for the last `ms` that its watchdog did not fire. */
   reportsFailedReset(node: string, ms: number): boolean {
     return this.#isWell(`not reset ${node}`, ms);
+  }
+
+  /** Whether the host's watchdog broke in this boot, and its ClusterNode shows that it did not fire. */
+  hasFailedReset(node: string): boolean {
+    return this.#world.nodes.get(node)?.device.brokeInThisBoot === true && this.reportsFailedReset(node, 0);
   }
 
   /** Whether only a fence device or a user may prove the host off. */
