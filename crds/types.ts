@@ -4268,7 +4268,7 @@ export interface GuestFork {
    */
   run: number;
   /**
-   * When the run began.
+   * The value of historyTime in that run.
    */
   historyTime: string;
 }

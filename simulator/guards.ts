@@ -28,7 +28,7 @@ export class Guards {
   /**
    * Updates the result of `has` for each HA guest. It becomes true once the guest has run under an armed watchdog for
    * `CONFIRMED_MS`, while its agent was able to report that to the CRM.
-   * @param canConfirm whether a node's agent can currently report to working controllers
+   * @param canConfirm whether a node's agent can currently report to working controllers, and its watchdog has not failed
    */
   check(canConfirm: (node: string) => boolean): void {
     const { api, guests, nodes, time } = this.#world;

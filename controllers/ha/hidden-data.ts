@@ -72,7 +72,7 @@ function ofReturnedVolumes(guest: Guest, { cluster, jobs }: DataSources): Requir
 
 /** A node reports synchronous writes on a working storage, but lacks another volume or its storage. */
 function ofUnusableNodes(guest: Guest, data: LocatedData, { cluster, inventories }: DataSources): Requirement[] {
-  const rankOf = (of: ChosenData) => rankAfterFork(guest.status?.fork, of);
+  const rank = (of: ChosenData) => rankAfterFork(guest.status?.fork, of);
   return inventories.flatMap(({ metadata, status }) => {
     const found = data[metadata.name];
     if (found === undefined || "rank" in found) return [];
@@ -85,7 +85,7 @@ function ofUnusableNodes(guest: Guest, data: LocatedData, { cluster, inventories
       if (id === undefined || state !== "Available" || disk.role === "Incomplete") return [];
       // Stamps name only the last few sessions.
       const isLater = (copy: UsableData) =>
-        rankOf(copy.chosen) > rankOf(disk) && !precedesSealed({ ...copy, ...copy.chosen }, disk, true);
+        rank(copy.chosen) > rank(disk) && !precedesSealed({ ...copy, ...copy.chosen }, disk, true);
       return {
         hidingVolume: found.volume.name,
         accepts: (copy) => includesSession(copy, id) || isLater(copy),

@@ -227,7 +227,7 @@ function guestViews(
       ...dataOf(resource, guest, jobs.get(name) ?? [], places, mirrors.get(name)),
       ...(fixed.oldestData !== undefined && { oldestData: fixed.oldestData }),
       ...stability(resource, guest, wallMs),
-      ...unrepairedFork(guest, entries),
+      ...forkOf(guest, entries),
       ...moves.ofGuest(guest, runsOn),
       ...(load === undefined ? {} : { measured: load }),
       ...(runsOn === undefined ? {} : { runsOn }),
@@ -246,9 +246,9 @@ function stoppedByMirror({ request: _, ...unheld }: GuestView, { status }: AnyRe
   return isUnnoticed ? view : { ...view, withoutHa: "Halted", requested: "Stopped" };
 }
 
-function unrepairedFork(guest: Guest, entries: readonly LedgerEntry[]): Pick<GuestView, "isForked"> {
-  const fork = entries.length === 0 ? undefined : missingRun(guest, entries)?.fork;
-  return fork !== undefined && fork.run !== guest.status?.fork?.run ? { isForked: true } : {};
+function forkOf(guest: Guest, entries: readonly LedgerEntry[]): Pick<GuestView, "fork" | "isForked"> {
+  const [{ fork } = {}, missing] = [guest.status, entries.length === 0 ? undefined : missingRun(guest, entries)?.fork];
+  return { ...(fork && { fork }), ...(missing && missing.run !== fork?.run && { isForked: true }) };
 }
 
 function readiness(guest: Guest): Pick<GuestView, "isUnready" | "isUnreported"> {

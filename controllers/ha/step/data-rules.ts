@@ -1,5 +1,5 @@
 /** State machine rules for a guest whose node is up, but lacks usable, current disks of the guest. */
-import { rankOf } from "../../../crds/index.ts";
+import { rankAfterFork } from "../../../crds/index.ts";
 import { named } from "../../../lib/named.ts";
 import type { Change } from "./change.ts";
 import { bestHolder, dataOn, hasNewest, holderOfNewest, rankOn } from "./data.ts";
@@ -42,7 +42,8 @@ export function reconsiderCopy({ id, record, view }: Case, world: World): Change
   if (command.data === undefined || command.data.newest || view.running || view.isForced) return undefined;
   const data = dataOn(id, node, world);
   // A start that is converting the copy can hide it for a moment.
-  const rank = data?.is === "Older" ? data.rank : data?.is === "StorageFailed" ? rankOf(command.data) : Infinity;
+  const unread = data?.is === "StorageFailed" ? rankAfterFork(view.fork, command.data) : Infinity;
+  const rank = data?.is === "Older" ? data.rank : unread;
   const holder = bestHolder(id, world, node);
   const isNewer = holder !== undefined && holder !== knownHolder && rankOn(id, holder, world) > rank;
   return isNewer ? { reissuesCommand: true } : undefined;

@@ -4,7 +4,7 @@
  * Guests are keyed by the name of their Guest and HAResource, and nodes by that of their ClusterNode. Times are
  * milliseconds on the caller's monotonic clock. Fields marked "Not persisted" are lost when the leader changes.
  */
-import type { ChosenData, NodeData, RunRequest, WithoutHa } from "../../../crds/index.ts";
+import type { ChosenData, GuestFork, NodeData, RunRequest, WithoutHa } from "../../../crds/index.ts";
 import type { DropReason } from "./drop-reasons.ts";
 import type { EventData, EventKind } from "./event-data.ts";
 import type { CrmPolicy } from "./policy.ts";
@@ -353,6 +353,7 @@ export interface GuestView {
   readonly wroteUntil?: number;
   /** The node on which a guest with local disks last ran, if that is not its bound node. */
   readonly ranOn?: string;
+  readonly fork?: GuestFork;
   /** A host's ledger shows a second history of the guest. Its data cannot be ranked until the Guest is corrected. */
   readonly isForked?: true;
   /** The target node of a Migration with `spec.force`. The user has accepted the age of that node's copy. */

@@ -2830,7 +2830,7 @@ spec:
                     historyTime:
                       type: string
                       format: date-time
-                      description: When the run began.
+                      description: The value of historyTime in that run.
                 reservedRun:
                   type: integer
                   format: int64
