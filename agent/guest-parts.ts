@@ -2,6 +2,7 @@
 import { EventEmitter } from "node:events";
 import type { Guest } from "../crds/index.ts";
 import type { NodeCaches } from "./caches.ts";
+import { answeringMembers } from "./cluster/corosync/index.ts";
 import type { NodeContext } from "./context.ts";
 import { Seeds } from "./guests/cloud-init/index.ts";
 import { type ConsoleSessions, nodeConsoles } from "./guests/console/index.ts";
@@ -226,7 +227,7 @@ function observerParts(wiring: Wiring, { drivers, machineEvents, guestRecords, s
     ledger: wiring.host.ledger,
     requests: wiring.host.requests,
     syncCopies,
-    members: () => otherMembers(wiring.host.corosync.quorum, []).length,
+    members: () => answeringMembers(wiring.host.corosync.quorum),
     onReadable: (storage) => void exports.cleanUp(storage),
     forget: async (removal) => {
       for (const guest of await guestRecords.forget(removal)) await forgetLastBackups(context, guest);

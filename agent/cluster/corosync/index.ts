@@ -9,6 +9,7 @@ export {
   hasForeignConf,
 } from "./config-file.ts";
 export { CorosyncObserver } from "./corosync-observer.ts";
+export { answeringMembers } from "./membership-report.ts";
 export { changesLinks } from "./missed-changes.ts";
 export { recalculateQuorum } from "./needed-votes.ts";
 export { classifyConf, type PresentConf } from "./present-conf.ts";

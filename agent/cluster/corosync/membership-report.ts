@@ -39,6 +39,13 @@ export function membershipReport(quorum: Quorum | undefined, facts: ReportFacts)
   };
 }
 
+/** Counts the corosync members that answer pings. A lost host can be fenced by its silence while it is still a member. */
+export function answeringMembers(quorum: Quorum | undefined): number {
+  if (quorum?.state !== "Running") return 0;
+  const silences = new Map(quorum.contact?.silences);
+  return quorum.members.filter(({ nodeId }) => (silences.get(nodeId) ?? 0) < SHORTEST_SILENCE_MS).length;
+}
+
 function contactReport(
   { maxAgeMs, silences }: Contact,
   nameOf: (nodeId: number) => string | undefined,

@@ -34,7 +34,7 @@ export interface InventoryOptions extends NodeContext {
   readonly ledger: Pick<Ledger, "mirrorIdOf">;
   readonly requests: RequestGuard;
   readonly syncCopies: Pick<SyncCopies, "shownIn">;
-  /** The number of other members in this host's corosync membership. */
+  /** The number of corosync members that answer pings. */
   readonly members: () => number;
   /** Whether a guest with this vmid may have a process, or disk clones for synchronous replication, on this host. */
   readonly isInUse: (vmid: number) => Promise<boolean>;
@@ -45,7 +45,7 @@ export interface InventoryOptions extends NodeContext {
 
 /** How often a copy's new snapshots are published in the DiskInventory. A low `maxDataAgeSeconds` shortens this. */
 const ADVANCE_MS = 60_000;
-/** For this long after a corosync membership change, new snapshots are published at once: a failover may follow. */
+/** For this long after a member leaves, joins or falls silent, new snapshots are published at once: a failover may follow. */
 const ALERT_MS = 60_000;
 const REMOVE_AGAIN_MS = 5_000;
 const MOST_DISKS = 4096;
