@@ -3,6 +3,7 @@ import {
   currentRun,
   DATA_LOSS_ANNOTATION,
   type DataSources,
+  disksOf,
   findCondition,
   type Guest,
   type GuestMirror,
@@ -63,7 +64,8 @@ export function dataOf(
   const isShared = (volume: GuestVolume) => isOnSharedStorage(sources.cluster, volume);
   if (volumesOf(guest).every(isShared) && Object.values(found).every(({ is }) => is === "Newest")) return {};
   const wroteUntil = haltedAt(guest, sources);
-  const { nodeName, lastNodeName: ranOn, synchronous } = guest.status ?? {};
+  const { nodeName, synchronous } = guest.status ?? {};
+  const ranOn = nodeOfLastRun(guest, found, sources);
   const known = {
     data: found,
     ...(wroteUntil !== undefined && { wroteUntil }),
@@ -89,6 +91,18 @@ export function dataOf(
   const byHidden = limitByHiddenData(guest, found, { ...sources, jobs });
   if (byHidden === undefined) return { ...known, ...limit };
   return { ...known, data: byHidden.data, ...(byHidden.oldestData > (limit.oldestData ?? 0) ? byHidden : limit) };
+}
+
+/** After an etcd restore, a host can report the disks of an erased run, and be lost before it publishes its ledger. */
+function nodeOfLastRun(guest: Guest, data: LocatedData, { inventories }: DataPlaces): string | undefined {
+  const { lastNodeName } = guest.status ?? {};
+  const onLast = data[lastNodeName ?? ""];
+  if (onLast?.is !== "Older" || !onLast.isOutdated) return lastNodeName;
+  const later = inventories.find(
+    ({ metadata, status }) =>
+      data[metadata.name]?.is === "Newest" && disksOf(guest, status?.disks ?? []).some(({ role }) => role === "Own"),
+  );
+  return later?.metadata.name ?? lastNodeName;
 }
 
 const volumesLeftBehind = new Memo<Data["leftBehind"]>();
