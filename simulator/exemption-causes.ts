@@ -299,30 +299,23 @@ export function startWindowMs({ details, world: { nodes, scenario } }: Case): nu
 }
 
 /**
- * Whether an etcd restore erased the guest's failover from this host. All other hosts were off from then until the
- * restore, and the new host has been off since the restore, as a user has confirmed.
+ * Whether an etcd restore erased the guest's failover from this host. Each host that could know of it has been absent
+ * since, and a user has confirmed that it is off.
  */
-export function hadNoWitness({ subject: name, world: { names, recorder, scenario }, health }: Case): boolean {
-  const [restoredTo, restoredAt] = [health.restoredTo / 1000, health.restoredAt / 1000];
+export function hadNoWitness({ subject: name, world: { recorder }, health }: Case): boolean {
   const runs = recorder.events.filter(({ kind, subject }) => /^data\.(start|resume)$/.test(kind) && subject === name);
   const next = runs.pop();
   const left = runs.findLastIndex(({ node }) => node === next?.node);
   const erased = runs[left + 1];
-  if (!next || left < 0 || !erased || erased.t < restoredTo || erased.t > restoredAt || next.t < restoredAt)
-    return false;
-  const injected = (wanted: string, host: unknown) =>
-    recorder.events.filter(
-      ({ kind, cmd }) => kind === "inject" && (cmd as Op).op === wanted && (cmd as Op).node === host,
-    );
-  const wasOff = (host: unknown, from: number, to: number) => {
-    const switches = injected("node.power", host).filter(({ t }) => t < to);
-    const first = switches.findLastIndex(({ t }) => t <= from);
-    return first >= 0 && switches.slice(first).every(({ cmd }) => (cmd as Op).on === false);
-  };
-  const others = names.filter((host) => host !== erased.node && scenario.nodes[host]?.joined);
+  if (!next || left < 0 || !erased) return false;
+  const [erasedAt, startedAt] = [health.witnesses.erasedAt(erased.t * 1000), next.t * 1000];
+  const isSince = (t: number) => erasedAt <= t * 1000 && t * 1000 <= startedAt;
+  const confirmed = recorder.events.flatMap(({ kind, cmd, t }) =>
+    kind === "inject" && (cmd as Op).op === "node.confirm-off" && isSince(t) ? (cmd as Op).node : [],
+  );
+  const witnesses = health.witnesses.inContact(erased.t * 1000, erasedAt).add(String(erased.node));
   return (
-    others.every((host) => wasOff(host, erased.t, restoredAt)) &&
-    wasOff(erased.node, restoredAt, next.t) &&
-    injected("node.confirm-off", erased.node).some(({ t }) => restoredAt <= t && t <= next.t)
+    witnesses.isSubsetOf(new Set(confirmed)) &&
+    witnesses.isDisjointFrom(health.witnesses.inContact(erasedAt, startedAt))
   );
 }

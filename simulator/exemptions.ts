@@ -254,8 +254,7 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
   },
   "only-witness-off": {
     rules: /^data\.(too-old|loss-not-shown)/,
-    because:
-      "only one host knew of the run that an etcd restore erased, and a user chose to continue without that host",
+    because: "a user confirmed all hosts as off that could know of the run that an etcd restore erased",
     see: "how-to/disaster-recovery.md#etcd-was-restored",
     applies: hadNoWitness,
   },

@@ -19,6 +19,7 @@ import { Guards } from "../guards.ts";
 import type { SimEvent } from "../recorder.ts";
 import type { Op } from "../scenario.ts";
 import type { Stage } from "../stage.ts";
+import { Witnesses } from "./witnesses.ts";
 
 /** The time allowed after an etcd restore for an agent to report its state, and for the controllers to read it. */
 const REPORTED_MS = 30_000;
@@ -30,6 +31,7 @@ const NOTICED_MS = 8_000;
 /** For how long hosts and controllers have been without a fault. */
 export class Health {
   readonly guards: Guards;
+  readonly witnesses = new Witnesses();
   readonly #world: Stage;
   /** By component, such as `pool node1`: when it last had a fault, in virtual milliseconds. */
   readonly #faultAt = new Map<string, number>();
@@ -92,6 +94,7 @@ export class Health {
       const { name, agentRuns, link, life, goesDown } = host;
       note(`agent ${name}`, agentRuns && isQuick(link), life);
       note(`silent ${name}`, !agentRuns || link.state.cut);
+      if (agentRuns && !link.state.cut) this.witnesses.contact(name, time.now);
       note(`member ${name}`, !goesDown && !network.isUneven && this.#world.isMember(name));
       note(
         `pool ${name}`,
@@ -195,6 +198,7 @@ export class Health {
     this.restoredAt = this.#world.time.now;
     const isBackup = ({ kind, cmd }: SimEvent) => kind === "inject" && (cmd as Op).op === "store.backup";
     this.restoredTo = (this.#world.recorder.events.findLast(isBackup)?.t ?? 0) * 1000;
+    this.witnesses.restored(this.restoredTo, this.restoredAt);
     this.guards.clear();
     this.#witnessed.clear();
     for (const node of this.#joined) this.#unreported.add(node);

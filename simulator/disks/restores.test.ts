@@ -150,6 +150,31 @@ describe("a guest that has moved since the backup of etcd", () => {
       assert.equal(world.api.all(HA_RESOURCES)[0].status.state, "Recovery");
     });
 
+  if (LONG)
+    for (const [isHeard, what] of [
+      [false, "shows no loss if its new host is cut off from the API server until it is lost"],
+      [true, "shows its loss if its new host reaches the API server before it is lost"],
+    ])
+      it(what, async () => {
+        const steps = {
+          12: { op: "store.backup" },
+          15: power(false, "node1"),
+          70: { op: "api.reach", up: isHeard, alone: true, controllers: false, nodes: ["node2"] },
+          72: [restore, power(true, "node1")],
+          90: power(false, "node2"),
+          92: restore,
+        };
+        const events = await (
+          await worldOf({ hosts: PAIR, guest: { ...DAILY, writes_every: 1 }, steps, until: 160 })
+        ).run();
+        assert.equal(events.findLast(({ kind }) => kind === "data.start").node, "node1");
+        const unshown = events.filter(({ kind }) => kind === "data.loss-not-shown");
+        assert.deepEqual(
+          unshown.map((event) => event.class),
+          isHeard ? [] : ["exempt"],
+        );
+      });
+
   describe("and has run on node2 and then on node1, each without the other", () => {
     const want = (state) => ({ op: "service.want", service, state });
     const IN_TURN = { ...CONFIRMED, 12: MOVED[20], 80: power(false, "node2"), 82: [restore, power(true, "node1")] };
@@ -232,12 +257,8 @@ describe("a guest that has moved since the backup of etcd", () => {
           160: FAILS[160],
         };
         const guest = { writes_every: 1, jobs: { ...DAILY.jobs, node3: { interval: 10 }, node4: { interval: 10 } } };
-        const events = await (await worldOf({ hosts, guest, steps, until: 215 })).run();
-        // No present host knows of the first history when the second begins, so that start shows no loss.
-        const violations = events.flatMap((event) => (event.class === "violation" ? [[event.kind, event.node]] : []));
-        assert.deepEqual(violations, [["data.loss-not-shown", "node1"]]);
-        const { node, record, newest } = events.findLast(({ kind }) => kind === "data.start");
-        assert.deepEqual([node, newest - record < 35], ["node4", true]);
+        const [node, lostWrites] = (await play({ hosts, guest, steps, until: 215 })).starts.at(-1);
+        assert.deepEqual([node, lostWrites < 35], ["node4", true]);
       });
 
     const ERASED = {
