@@ -309,6 +309,7 @@ export function hadNoWitness({ subject: name, world: { recorder }, health }: Cas
   const erased = runs[left + 1];
   if (!next || left < 0 || !erased) return false;
   const [erasedAt, startedAt] = [health.witnesses.erasedAt(erased.t * 1000), next.t * 1000];
+  if (runs.some(({ t }) => t * 1000 > erasedAt)) return false;
   const isSince = (t: number) => erasedAt <= t * 1000 && t * 1000 <= startedAt;
   const confirmed = recorder.events.flatMap(({ kind, cmd, t }) =>
     kind === "inject" && (cmd as Op).op === "node.confirm-off" && isSince(t) ? (cmd as Op).node : [],

@@ -254,7 +254,7 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
   },
   "only-witness-off": {
     rules: /^data\.(too-old|loss-not-shown)/,
-    because: "a user confirmed all hosts as off that could know of the run that an etcd restore erased",
+    because: "an etcd restore erased the run, and a user confirmed that every host that could know of it is off",
     see: "how-to/disaster-recovery.md#etcd-was-restored",
     applies: hadNoWitness,
   },

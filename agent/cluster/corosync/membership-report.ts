@@ -39,7 +39,7 @@ export function membershipReport(quorum: Quorum | undefined, facts: ReportFacts)
   };
 }
 
-/** Counts the corosync members that answer pings. A lost host can be fenced by its silence while it is still a member. */
+/** Counts the corosync members that answer pings. A silent host can be fenced while it is still a member. */
 export function answeringMembers(quorum: Quorum | undefined): number {
   if (quorum?.state !== "Running") return 0;
   const silences = new Map(quorum.contact?.silences);

@@ -45,7 +45,7 @@ export interface InventoryOptions extends NodeContext {
 
 /** How often a copy's new snapshots are published in the DiskInventory. A low `maxDataAgeSeconds` shortens this. */
 const ADVANCE_MS = 60_000;
-/** For this long after a member leaves, joins or falls silent, new snapshots are published at once: a failover may follow. */
+/** For this long after the answering members change, new snapshots are published at once: a failover may follow. */
 const ALERT_MS = 60_000;
 const REMOVE_AGAIN_MS = 5_000;
 const MOST_DISKS = 4096;

@@ -39,8 +39,10 @@ export function bestHolder(id: string, world: World, except?: string): string | 
 export function canReceiveCopy(id: string, bound: string, target: string, world: World): boolean {
   const { ranOn = bound, oldestData = 0, isLimitedByPause, forcedTo } = named(world.view.guests, id) ?? {};
   const holder = bestHolder(id, world, hasNewest(id, bound, world) ? bound : undefined);
-  // The node of the last run refuses a copy, which would count as the newest data there.
-  if (holder === undefined || target === ranOn || forcedTo !== undefined) return false;
+  // The node that the Guest names for the last run refuses a copy, which would count as the newest data there.
+  const own = dataOn(id, target, world);
+  const refuses = target === ranOn || (own?.is === "Older" && own.isOutdated);
+  if (holder === undefined || refuses || forcedTo !== undefined) return false;
   const copy = dataOn(id, holder, world);
   if (copy?.is !== "Older") return copy?.is === "Newest";
   return !isLimitedByPause && copy.time >= oldestData && copy.rank > rankOn(id, target, world);

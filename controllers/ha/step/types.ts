@@ -351,7 +351,7 @@ export interface GuestView {
   readonly leftBehind?: { readonly volume: string; readonly node: string };
   /** When a storage failure stopped the guest's writes, in milliseconds since the epoch. */
   readonly wroteUntil?: number;
-  /** The node on which a guest with local disks last ran, if that is not its bound node. */
+  /** Where a guest with local disks last ran, unless it is bound there. Disks of an erased run overrule its status. */
   readonly ranOn?: string;
   readonly fork?: GuestFork;
   /** A host's ledger shows a second history of the guest. Its data cannot be ranked until the Guest is corrected. */
