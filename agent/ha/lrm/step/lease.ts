@@ -118,7 +118,8 @@ function giveBack({ view }: World): readonly Change[] {
 function activate(world: World): readonly Change[] {
   const { view, state, policy, now } = world;
   const isNeeded = !policy.leaseIsHeartbeat || state.mode !== "Idle" || activeGuests(world).length > 0;
-  if (!isNeeded || view.disarmed) return [];
+  // The CRM places no guest on a node whose arming has failed, so only another attempt can end that state.
+  if (!(isNeeded || view.watchdog.problem !== undefined) || view.disarmed) return [];
   const active: Change = {
     state: state.mode === "Idle" ? { idleRounds: 0 } : {},
     mode: inMaintenance(world) ? "Maintenance" : "Active",
@@ -149,7 +150,7 @@ export function releaseWhenDue(world: World): readonly Change[] | undefined {
     return mayClose ? release("disarm", world) : [];
   }
   if (state.shutdownPlan !== undefined || !guards(world) || state.idleRounds <= parameters.idleRounds) return undefined;
-  // Do not go idle while arming the watchdog fails: only further attempts can show the CRM that it works again.
+  // While arming the watchdog fails, `activate` would end the idle mode at once.
   if (view.watchdog.problem !== undefined || (policy.guardsWhatMayRun && hasGuarded(world))) return undefined;
   return [{ events: [lrmEvent("role.idle", undefined, { rounds: parameters.idleRounds })] }, ...release("idle", world)];
 }

@@ -178,6 +178,11 @@ test("an idle agent keeps retrying a watchdog that could not be armed", () => {
   assert.deepEqual([idle("EBUSY"), idle(undefined)], [true, false]);
 });
 
+test("an agent that a fence or a disarm has left idle retries a watchdog that could not be armed", () => {
+  const given = view({ guests: {}, watchdog: { armed: false, expiring: false, problem: "EBUSY" } });
+  assert.ok(types(step({ ...active, mode: "Idle" }, given).effects).includes("armWatchdog"));
+});
+
 const anyView: fc.Arbitrary<LrmView> = fc
   .record({
     quorate: fc.boolean(),
