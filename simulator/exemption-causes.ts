@@ -320,3 +320,15 @@ export function hadNoWitness({ subject: name, world: { recorder }, health }: Cas
     witnesses.isDisjointFrom(health.witnesses.inContact(erasedAt, startedAt))
   );
 }
+
+/** Whether a user has removed each of the missing volumes from this site's Guest since its promotion began. */
+export function wasRemovedDuringPromotion({ subject: name, details, world: { disks, recorder } }: Case): boolean {
+  const began = recorder.events.findLast(({ subject, phase }) => subject === name && phase === "Promoting");
+  const removals = recorder.events.filter(({ kind, cmd, site, t }) => {
+    const { op, service } = (kind === "inject" ? cmd : {}) as Op;
+    return op === "volume.remove" && service === name && site === began?.site && t >= (began?.t ?? Infinity);
+  });
+  const dropped = (details.dropped ?? []) as string[];
+  const isRemoved = (volume: string) => disks.writers.get(name)?.removed.has(volume);
+  return dropped.length > 0 && dropped.length <= removals.length && dropped.every(isRemoved);
+}

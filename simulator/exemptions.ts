@@ -31,6 +31,7 @@ import {
   startWindowMs,
   waitsInStartOrder,
   wasFenced,
+  wasRemovedDuringPromotion,
   wasReportedAfterFence,
   wasWrittenUntilReset,
 } from "./exemption-causes.ts";
@@ -436,6 +437,12 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
     because: "an etcd restore put a removed volume back into its spec, and its last host does not have that disk",
     see: "internals/volumes.md#removing-a-volume",
     applies: lacksReturnedVolume,
+  },
+  "removed-during-promotion": {
+    rules: /^data\.wrong-disks/,
+    because: "a user removed the volume from the promoted Guest before the promotion had ended",
+    see: "internals/volumes.md#removing-a-volume",
+    applies: wasRemovedDuringPromotion,
   },
   "volume-erased": {
     rules: /^data\.wrong-disks/,
