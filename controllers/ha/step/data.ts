@@ -39,7 +39,7 @@ export function bestHolder(id: string, world: World, except?: string): string | 
 export function canReceiveCopy(id: string, bound: string, target: string, world: World): boolean {
   const { ranOn = bound, oldestData = 0, isLimitedByPause, forcedTo } = named(world.view.guests, id) ?? {};
   const holder = bestHolder(id, world, hasNewest(id, bound, world) ? bound : undefined);
-  // The node that the Guest names for the last run refuses a copy, which would count as the newest data there.
+  // The node in `status.lastNodeName` refuses a copy even if its disks are outdated: it would count as the newest.
   const own = dataOn(id, target, world);
   const refuses = target === ranOn || (own?.is === "Older" && own.isOutdated);
   if (holder === undefined || refuses || forcedTo !== undefined) return false;

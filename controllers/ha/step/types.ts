@@ -351,7 +351,7 @@ export interface GuestView {
   readonly leftBehind?: { readonly volume: string; readonly node: string };
   /** When a storage failure stopped the guest's writes, in milliseconds since the epoch. */
   readonly wroteUntil?: number;
-  /** Where a guest with local disks last ran, unless it is bound there. Disks of an erased run overrule its status. */
+  /** The node of the last run, if not the bound one. After an etcd restore, disks override `status.lastNodeName`. */
   readonly ranOn?: string;
   readonly fork?: GuestFork;
   /** A host's ledger shows a second history of the guest. Its data cannot be ranked until the Guest is corrected. */

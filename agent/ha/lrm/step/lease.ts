@@ -119,9 +119,10 @@ function activate(world: World): readonly Change[] {
   const { view, state, policy, now } = world;
   const isNeeded = !policy.leaseIsHeartbeat || state.mode !== "Idle" || activeGuests(world).length > 0;
   // The CRM places no guest on a node whose arming has failed, so only another attempt can end that state.
+  // Its success is followed by a disarm in the next round.
   if (!(isNeeded || view.watchdog.problem !== undefined) || view.disarmed) return [];
   const active: Change = {
-    state: state.mode === "Idle" ? { idleRounds: 0 } : {},
+    state: state.mode === "Idle" ? { idleRounds: isNeeded ? 0 : world.parameters.idleRounds } : {},
     mode: inMaintenance(world) ? "Maintenance" : "Active",
   };
   if (view.watchdog.armed) return [active];

@@ -180,7 +180,11 @@ test("an idle agent keeps retrying a watchdog that could not be armed", () => {
 
 test("an agent that a fence or a disarm has left idle retries a watchdog that could not be armed", () => {
   const given = view({ guests: {}, watchdog: { armed: false, expiring: false, problem: "EBUSY" } });
-  assert.ok(types(step({ ...active, mode: "Idle" }, given).effects).includes("armWatchdog"));
+  const { state, effects } = step({ ...active, mode: "Idle" }, given);
+  assert.ok(types(effects).includes("armWatchdog"));
+  const repaired = view({ guests: {}, watchdog: { armed: true, expiring: false } });
+  const next = lrmStep(state, repaired, 60_000, DEFAULT_LRM_PARAMETERS);
+  assert.ok(types(next.effects).includes("disarmWatchdog"), "it does not stay armed without guests");
 });
 
 const anyView: fc.Arbitrary<LrmView> = fc
