@@ -322,13 +322,11 @@ export function hadNoWitness({ subject: name, world: { recorder }, health }: Cas
 }
 
 /** Whether a user has removed each of the missing volumes from this site's Guest since its promotion began. */
-export function wasRemovedDuringPromotion({ subject: name, details, world: { disks, recorder } }: Case): boolean {
-  const began = recorder.events.findLast(({ subject, phase }) => subject === name && phase === "Promoting");
-  const removals = recorder.events.filter(({ kind, cmd, site, t }) => {
-    const { op, service } = (kind === "inject" ? cmd : {}) as Op;
-    return op === "volume.remove" && service === name && site === began?.site && t >= (began?.t ?? Infinity);
-  });
-  const dropped = (details.dropped ?? []) as string[];
-  const isRemoved = (volume: string) => disks.writers.get(name)?.removed.has(volume);
-  return dropped.length > 0 && dropped.length <= removals.length && dropped.every(isRemoved);
+export function wasRemovedDuringPromotion({ subject: name, details, world: { recorder } }: Case): boolean {
+  const events = recorder.events.filter(({ subject }) => subject === name);
+  const began = events.findLastIndex(({ phase }) => phase === "Promoting");
+  const removed = events
+    .slice(began)
+    .flatMap(({ kind, site, volume }) => (kind === "volume.removed" && site === events[began]?.site ? volume : []));
+  return Array.isArray(details.dropped) && details.dropped.every((volume) => removed.includes(volume));
 }

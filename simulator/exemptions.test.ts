@@ -148,3 +148,23 @@ test("a broken watchdog excuses only the writes since it should have fired", () 
   const excuses = (overdueMs) => applies({ details: { ...details, overdueMs }, world: withFenceDelay(19_000) });
   assert.deepEqual([0, 9000, 10_000].map(excuses), [false, false, true]);
 });
+
+test("a volume that a promotion lacks is excused only if a user removed it at that site since the promotion began", () => {
+  const [began, removed] = [
+    { subject: "s100", site: "b", kind: "mirror.phase", phase: "Promoting" },
+    { subject: "s100", site: "b", kind: "volume.removed", volume: "disk2" },
+  ];
+  const applies = (events) =>
+    EXEMPTIONS["removed-during-promotion"].applies({
+      subject: "s100",
+      details: { dropped: ["disk2"] },
+      world: { recorder: { events } },
+    });
+  const others = [
+    [removed, began],
+    [began],
+    [began, { ...removed, site: "a" }],
+    [began, { ...removed, volume: "disk3" }],
+  ];
+  assert.deepEqual([[began, removed], ...others].map(applies), [true, false, false, false, false]);
+});

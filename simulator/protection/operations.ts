@@ -178,7 +178,12 @@ function editVolumes(
   edit: (volumes: readonly GuestVolume[], guest: Guest) => GuestVolume[],
 ): void {
   const guest = world.api.peek(GUESTS, { namespace: NAMESPACE, name: guestOf(op) });
-  if (guest?.spec.volumes) change(world, GUESTS, guestOf(op), { spec: { volumes: edit(guest.spec.volumes, guest) } });
+  if (guest?.spec.volumes === undefined) return;
+  const volumes = edit(guest.spec.volumes, guest);
+  change(world, GUESTS, guestOf(op), { spec: { volumes } });
+  for (const { name } of guest.spec.volumes)
+    if (!volumes.some((kept) => kept.name === name))
+      world.env("volume.removed", { subject: guestOf(op), volume: name });
 }
 
 /** The object called `op.name`, or else the newest one of the guest `op.service` for which `fits` is true. */
