@@ -1,5 +1,6 @@
 /** The replication network. Connections, certificates and streams are simulated; the request handler is real. */
 import type { ShutdownLink } from "../../agent/ha/shutdown/index.ts";
+import { SILENCE_MS } from "../../agent/peer/index.ts";
 import type { ReplicationTarget, Transport, VolumeStream } from "../../agent/replication/jobs/index.ts";
 import {
   answer,
@@ -27,9 +28,8 @@ interface HeldUpStream {
   readonly since: number;
   readonly at: number;
 }
-/** The same timeouts as in the agent's real replication client. */
+/** The same timeout as in the agent's real replication client. */
 const CONNECT_WITHIN_MS = 10_000;
-const SILENCE_MS = 30_000;
 
 type Connection = Parameters<typeof answer>[2];
 

@@ -177,6 +177,14 @@ for (const [name, kind] of [["under HA", {}], ...(LONG ? [["without HA", WITHOUT
 test("a target that restarts without the API server learns of the handover", () =>
   survives("the target's agent restarts without the API server", "handOver", {}));
 
+test("a migration fails within a minute when its target loses power during a request", async () => {
+  const off = { op: "node.power", node: "node2", on: false };
+  // `soon` strikes after a third of `seconds`, when the request has just been sent.
+  const fault = { op: "migration.at", step: "prepare", soon: [off], seconds: 0.009 };
+  const events = await play({ 15: [fault, move("node2")] }, { until: 75 });
+  assert.deepEqual([violations(events), of(events, "move.fail").length, final(events).running_on], [[], 1, "node1"]);
+});
+
 for (const mode of LONG ? ["live", "restart"] : ["live"])
   test(`a job keeps its interval during a long ${mode} migration, so a failover loses little`, async () => {
     const steps = {

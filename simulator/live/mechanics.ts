@@ -10,6 +10,7 @@ import type {
   SendOptions,
   Sent,
 } from "../../agent/guests/migration/index.ts";
+import { SILENCE_MS } from "../../agent/peer/index.ts";
 import {
   type Stamp,
   type StorageDriver,
@@ -97,8 +98,14 @@ export class MemoryMechanics implements Mechanics {
       () => (answer = {}),
       (error: unknown) => (answer = { error: classify(error) }),
     );
-    for (let ms = REQUEST_MS; answer === undefined || this.#peer(move) !== peer; ms = Math.min(2 * ms, 1000))
+    let heardAt = agent.elapsedMs();
+    for (let ms = REQUEST_MS; answer === undefined || this.#peer(move) !== peer; ms = Math.min(2 * ms, 1000)) {
       await agent.sleep(ms, signal);
+      // As on a real channel, the target sends heartbeats while it handles a request.
+      if (this.#peer(move) === peer) heardAt = agent.elapsedMs();
+      if (agent.elapsedMs() - heardAt >= SILENCE_MS)
+        throw new QuorateError("ConnectionLost", `${move.target} is silent`);
+    }
     if (answer.error !== undefined) throw answer.error;
     if (op === "handOver") this.#arrived(move);
     if (op === "complete") await this.#step("completed", move);
