@@ -19,6 +19,7 @@ import {
 import { LEASES, leaseHolder } from "../lib/kube/index.ts";
 import { NAMESPACE } from "./cluster-objects.ts";
 import type { Health } from "./disks/health.ts";
+import { hasFailedReset } from "./failed-reset.ts";
 import { START_MS } from "./host/guest-units.ts";
 import { interruptedRestore } from "./protection/operations.ts";
 import type { SimEvent } from "./recorder.ts";
@@ -94,7 +95,7 @@ export function awaitsReset({ subject, details, world, health }: Case): boolean 
   const { api, disks, clock } = world;
   const { status } = api.peek(HA_RESOURCES, { namespace: NAMESPACE, name: subject }) ?? {};
   const name = status?.nodeName ?? "";
-  const hasFailed = (node: string) => health.hasFailedReset(node);
+  const hasFailed = (node: string) => hasFailedReset(api, world.nodes.get(node));
   if (status?.state === "Recovery" && Object.keys(details.has ?? {}).every(hasFailed)) return true;
   if (!hasFailed(name)) return false;
   const orderedMsAgo = clock.wallMs() - Date.parse(status?.lastTransitionTime ?? "");

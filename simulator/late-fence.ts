@@ -27,6 +27,7 @@ import type { Corosync } from "./corosync.ts";
 import type { Disks, Writer } from "./disks/disks.ts";
 import { eligibleNodes } from "./eligible-nodes.ts";
 import type { Details } from "./exemption-causes.ts";
+import { hasFailedReset } from "./failed-reset.ts";
 import type { Guests } from "./guests.ts";
 import type { SimulatedNode } from "./host/node.ts";
 import type { Judge } from "./judge.ts";
@@ -288,11 +289,9 @@ export class LateFence {
     const isDisarmed = spec?.ha.disarm !== undefined || findCondition(cluster, ARMED)?.reason?.startsWith("Disarm");
     const node = api.peek(CLUSTER_NODES, { namespace: NAMESPACE, name: host.name });
     // Such a host cannot disarm its watchdog, so it could stop its guests but never release its Lease.
-    const hasFailedReset =
-      host.device.brokeInThisBoot && findCondition(node, "WatchdogArmed")?.reason === "WatchdogDidNotFire";
+    const staysArmed = hasFailedReset(api, host);
     const { isolation } = spec?.ha ?? {};
-    const keepsRunning =
-      isolation === "RunOn" || (hasFailedReset && isolation !== "Reset") || this.#hasOnlyData(host.name);
+    const keepsRunning = isolation === "RunOn" || (staysArmed && isolation !== "Reset") || this.#hasOnlyData(host.name);
     return {
       isSuspended: isOverridden || isDisarmed || status?.timings?.recoveryBound === undefined,
       needsDevice: node?.spec.fencing.mode === "Hardware",

@@ -15,6 +15,7 @@ import {
 import { LEASES } from "../../lib/kube/index.ts";
 import type { ApiLink } from "../api/api-link.ts";
 import { isAdopted, NAMESPACE } from "../cluster-objects.ts";
+import { hasFailedReset, showsFailedReset } from "../failed-reset.ts";
 import { Guards } from "../guards.ts";
 import type { SimEvent } from "../recorder.ts";
 import type { Op } from "../scenario.ts";
@@ -48,10 +49,6 @@ export class Health {
   readonly overridden = new Set<string>();
   /** The guests that had a GuestMirror before a restore of etcd, and have had none since. */
   readonly erasedMirrors = new Set<string>();
-  /** When etcd was last restored, in virtual milliseconds. */
-  restoredAt = -Infinity;
-  /** When the backup was taken that was restored last. */
-  restoredTo = -Infinity;
   /** The vmids of the users' Guests that existed before a restore of etcd, and have not since. */
   readonly erasedVmids = new Set<number | undefined>();
 
@@ -109,27 +106,31 @@ export class Health {
         !this.#world.host(other).link.state.cut &&
         !disks.transfers.reaches(name, other);
       note(`cable ${name}`, !disks.transfers.cut.has(name) && !this.#world.names.some(isApart));
-      const armed = findCondition(this.#world.api.peek(CLUSTER_NODES, { namespace: NAMESPACE, name }), "WatchdogArmed");
-      note(`not reset ${name}`, armed?.reason === "WatchdogDidNotFire");
+      note(`not reset ${name}`, showsFailedReset(this.#world.api, name));
       note(`off ${name}`, !host.power);
       note(`dropped ${name}`, !host.power && !this.#world.isMember(name));
       for (const guest of this.#listedBy(name))
         if (!this.hasWatchdog(guest, name)) note(`ended ${guest} ${name}`, false);
     }
     const decides = this.controls(0) && !this.isRestoreUnsettled && isAdopted(this.#world.api);
-    this.guards.check((node) => decides && this.isOnline(node, 0) && !this.hasFailedReset(node));
+    this.guards.check((node) => decides && this.isOnline(node, 0) && !hasFailedReset(this.#world.api, nodes.get(node)));
     if (decides) this.#noteWitnesses();
     note("membership", decides && this.#isMembershipReported);
+  }
+
+  /** When etcd was last restored, in virtual milliseconds. */
+  get restoredAt(): number {
+    return this.witnesses.lastRestore?.at ?? -Infinity;
+  }
+
+  /** When the backup was taken that was restored last. */
+  get restoredTo(): number {
+    return this.witnesses.lastRestore?.to ?? -Infinity;
   }
 
   /** Whether the ClusterNode has shown for the last `ms` that its watchdog did not fire. */
   reportsFailedReset(node: string, ms: number): boolean {
     return this.#isWell(`not reset ${node}`, ms);
-  }
-
-  /** Whether the host's watchdog broke in this boot, and its ClusterNode shows that it did not fire. */
-  hasFailedReset(node: string): boolean {
-    return this.#world.nodes.get(node)?.device.brokeInThisBoot === true && this.reportsFailedReset(node, 0);
   }
 
   /** Whether only a fence device or a user may prove the host off. */
@@ -195,10 +196,8 @@ export class Health {
     for (const { metadata } of this.#world.api.all(GUEST_MIRRORS)) this.erasedMirrors.add(metadata.name);
     for (const { metadata, status } of this.#world.api.all(GUESTS))
       if (metadata.labels?.[DRILL_LABEL] === undefined) this.erasedVmids.add(status?.vmid);
-    this.restoredAt = this.#world.time.now;
     const isBackup = ({ kind, cmd }: SimEvent) => kind === "inject" && (cmd as Op).op === "store.backup";
-    this.restoredTo = (this.#world.recorder.events.findLast(isBackup)?.t ?? 0) * 1000;
-    this.witnesses.restored(this.restoredTo, this.restoredAt);
+    this.witnesses.restored((this.#world.recorder.events.findLast(isBackup)?.t ?? 0) * 1000, this.#world.time.now);
     this.guards.clear();
     this.#witnessed.clear();
     for (const node of this.#joined) this.#unreported.add(node);

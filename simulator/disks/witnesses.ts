@@ -1,7 +1,13 @@
+interface Restore {
+  /** When the backup was taken. */
+  readonly to: number;
+  readonly at: number;
+}
+
 /** Records which hosts could read what a restore of etcd has erased. Times are in virtual milliseconds. */
 export class Witnesses {
   readonly #contacts: { readonly host: string; readonly at: number }[] = [];
-  readonly #restores: { readonly to: number; readonly at: number }[] = [];
+  readonly #restores: Restore[] = [];
 
   /** Call it at each sample in which the host's agent reaches the API server. */
   contact(host: string, at: number): void {
@@ -10,6 +16,10 @@ export class Witnesses {
 
   restored(to: number, at: number): void {
     this.#restores.push({ to, at });
+  }
+
+  get lastRestore(): Restore | undefined {
+    return this.#restores.at(-1);
   }
 
   /** When the first restore erased a write of this time. */
