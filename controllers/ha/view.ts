@@ -205,7 +205,7 @@ function guestViews(
   );
   const mirrors = new Map(objects.guestMirrors?.map((mirror) => [mirror.metadata.name, mirror]));
   const offers = nodeOffers.get(objects.cluster.spec, objects.nodes.map(nodeWithoutLoad), () => ({}));
-  const entries = objects.leases.flatMap(entriesIn);
+  const entries = Map.groupBy(objects.leases.flatMap(entriesIn), ({ uid }) => uid);
   const views: Record<string, GuestView> = {};
   for (const resource of resourcesOf(objects)) {
     const name = resource.metadata.name;
@@ -227,7 +227,7 @@ function guestViews(
       ...dataOf(resource, guest, jobs.get(name) ?? [], places, mirrors.get(name)),
       ...(fixed.oldestData !== undefined && { oldestData: fixed.oldestData }),
       ...stability(resource, guest, wallMs),
-      ...forkOf(guest, entries),
+      ...forkOf(guest, entries.get(guest.metadata.uid ?? "")),
       ...moves.ofGuest(guest, runsOn),
       ...(load === undefined ? {} : { measured: load }),
       ...(runsOn === undefined ? {} : { runsOn }),
@@ -246,8 +246,8 @@ function stoppedByMirror({ request: _, ...unheld }: GuestView, { status }: AnyRe
   return isUnnoticed ? view : { ...view, withoutHa: "Halted", requested: "Stopped" };
 }
 
-function forkOf(guest: Guest, entries: readonly LedgerEntry[]): Pick<GuestView, "fork" | "isForked"> {
-  const [{ fork } = {}, missing] = [guest.status, entries.length === 0 ? undefined : missingRun(guest, entries)?.fork];
+function forkOf(guest: Guest, entries: readonly LedgerEntry[] | undefined): Pick<GuestView, "fork" | "isForked"> {
+  const [{ fork } = {}, missing] = [guest.status, entries && missingRun(guest, entries)?.fork];
   return { ...(fork && { fork }), ...(missing && missing.run !== fork?.run && { isForked: true }) };
 }
 
