@@ -175,9 +175,10 @@ describe("the condition Fresh", () => {
   it("counts a copy that can be forwarded, except to the node of the last run", () => {
     const { resource, data } = web1({ limit: 600 });
     const [mayTake, maySend] = [(node) => node === "n3", () => true];
-    const reason = (ranOn) =>
-      freshness(resource, { state: "Started", node: "n1" }, { ...data, ranOn }, mayTake, nodes, maySend).reason;
-    assert.deepEqual([reason("n1"), reason("n3")], ["Copied", "TooOld"]);
+    const reason = (more) =>
+      freshness(resource, { state: "Started", node: "n1" }, { ...data, ...more }, mayTake, nodes, maySend).reason;
+    assert.deepEqual([reason({ ranOn: "n1" }), reason({ ranOn: "n3" })], ["Copied", "TooOld"]);
+    assert.equal(reason({ data: { ...data.data, n3: { ...data.data.n3, isOutdated: true } } }), "TooOld");
   });
 
   it("warns before its node is lost: there is no copy, or only old ones", () => {

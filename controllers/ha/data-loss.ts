@@ -28,7 +28,7 @@ import type { Finding } from "../conditions.ts";
 import { limitByHiddenData } from "./hidden-data.ts";
 import { includesSession, limitTo } from "./limit-to.ts";
 import { dataLocator, type LocatedData } from "./located-data.ts";
-import type { GuestRecord, GuestView } from "./step/index.ts";
+import { type GuestRecord, type GuestView, refusesCopy } from "./step/index.ts";
 
 export const FRESH = "Fresh";
 
@@ -218,15 +218,13 @@ export function freshness(
   const isLost = state === "Recovery";
   const node = forwarding || isLost ? ranOn : bound;
   const isOther = (other: string) => other !== node && isOnline(other);
-  const receives = (other: string) => other !== ranOn && isOther(other) && hasStorages(data[other]);
+  const receives = (other: string) =>
+    !refusesCopy(other, ranOn, data[other]) && isOther(other) && hasStorages(data[other]);
   const forwards = (other: string, time: number) =>
     other !== node && maySend(other) && (!isLimitedByPause || time === Infinity) && Object.keys(data).some(receives);
   const copies = copiesIn(data)
     .filter(([other, time]) => isOther(other) || forwards(other, time))
     .sort(([, aTime, a], [, bTime, b]) => Number(bTime >= oldestData) - Number(aTime >= oldestData) || b - a);
-  const finding = (status: Finding["status"], reason: string, message: string): Finding => {
-    return { type: FRESH, status, reason, message };
-  };
   if (leftBehind !== undefined && !Object.values(data).some(({ is }) => is === "Newest")) {
     const { volume, node: holder } = leftBehind;
     const message = `volume "${volume}" was added again, but its disk is on ${holder}, and the guest has run on ${node} since. Remove it from the spec, move the guest to ${holder}, and add it there`;
@@ -274,6 +272,10 @@ export function freshness(
         `${node} is lost or lacks its data, and ${old}. It waits for ${node}, or for your consent to lose what it wrote since: ${consent}`,
       )
     : finding("False", "TooOld", `${old}: if ${node} is lost, it waits for ${node}, or for your consent`);
+}
+
+function finding(status: Finding["status"], reason: string, message: string): Finding {
+  return { type: FRESH, status, reason, message };
 }
 
 function remedyForJobs(targets: readonly string[], explain: string): string {

@@ -35,13 +35,16 @@ export function bestHolder(id: string, world: World, except?: string): string | 
   return nodes.find((node) => rankOn(id, node, world) === highest);
 }
 
+/** The node in `status.lastNodeName` refuses a copy even if its disks are outdated: it would count as the newest. */
+export function refusesCopy(node: string, ranOn: string, own: NodeData | undefined): boolean {
+  return node === ranOn || (own?.is === "Older" && own.isOutdated === true);
+}
+
 /** Whether a failover away from `bound` can send `target` a copy that the guest may start from without consent. */
 export function canReceiveCopy(id: string, bound: string, target: string, world: World): boolean {
   const { ranOn = bound, oldestData = 0, isLimitedByPause, forcedTo } = named(world.view.guests, id) ?? {};
   const holder = bestHolder(id, world, hasNewest(id, bound, world) ? bound : undefined);
-  // The node in `status.lastNodeName` refuses a copy even if its disks are outdated: it would count as the newest.
-  const own = dataOn(id, target, world);
-  const refuses = target === ranOn || (own?.is === "Older" && own.isOutdated);
+  const refuses = refusesCopy(target, ranOn, dataOn(id, target, world));
   if (holder === undefined || refuses || forcedTo !== undefined) return false;
   const copy = dataOn(id, holder, world);
   if (copy?.is !== "Older") return copy?.is === "Newest";

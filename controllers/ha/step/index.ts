@@ -4,6 +4,7 @@
  */
 export { answerOf, guards, isDone } from "./answers.ts";
 export { crmStep, DEFAULT_CRM_PARAMETERS, initialCrmState, rulesOf, worldOf } from "./crm-step.ts";
+export { refusesCopy } from "./data.ts";
 export { DROP_REASONS } from "./drop-reasons.ts";
 export { AFTER_FAILURE } from "./event-data.ts";
 export { haEvent } from "./events.ts";
