@@ -61,8 +61,8 @@ export interface LedgerEntry {
 
 const RETENTION_GRACE_MS = 86_400_000;
 const LONGEST_RELEASE = 200;
-/** The highest run number that a disk can record. */
-const MAX_RUN = 2 ** 21 - 1;
+/** The highest run number. Copies are ranked by `run * 2 ** 32 + sequence`, which must be a safe integer. */
+export const MAX_RUN = 2 ** 21 - 1;
 
 /** Formats one of a Guest's `RELEASE_ANNOTATIONS` as `key=value`, as the host stores it in a `LedgerEntry`. */
 export function releaseName(key: string, value: string): string {
@@ -126,7 +126,11 @@ export function newRun(
   wallMs = 0,
 ): Pick<GuestStatus, "run" | "historyTime"> {
   const timeMs = Math.max(wallMs, Date.parse(historyTime ?? "") + 1000 || 0);
-  return { run: { number, ...(startTime && { startTime }) }, ...(timeMs > 0 && { historyTime: rfc3339(timeMs) }) };
+  return { run: runStatus(number, startTime), ...(timeMs > 0 && { historyTime: rfc3339(timeMs) }) };
+}
+
+export function runStatus(number: number, startTime?: string): NonNullable<GuestStatus["run"]> {
+  return { number, ...(startTime && { startTime }) };
 }
 
 /**

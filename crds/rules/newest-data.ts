@@ -11,7 +11,7 @@ import type {
   ReplicationJob,
 } from "../types.ts";
 import { awaitsImport, isNewestOn, newVolumes, requiredVolumes, uidsOf, volumesOf } from "./guest-disks.ts";
-import { predatesRestore } from "./ledger.ts";
+import { MAX_RUN, predatesRestore } from "./ledger.ts";
 import { isSealed, precedesSealed, syncInForce } from "./sync.ts";
 import { isInFuture } from "./wrong-clock.ts";
 
@@ -57,8 +57,6 @@ export const UNKNOWN_TIME = 1;
 export const NEWEST: UsableData = { is: "Newest", rank: Infinity, time: Infinity, chosen: { newest: true } };
 /** Copies are ordered by `run number * RUN_RANKS + snapshot number`, so this must exceed any snapshot number. */
 const RUN_RANKS = 2 ** 32;
-/** Exceeds any run number. */
-const RUN_NUMBERS = 2 ** 21;
 
 /** The guest's current or last run number. Undefined if it was started by an older agent that assigns none. */
 export function currentRun({ status }: Guest): number | undefined {
@@ -229,7 +227,7 @@ export function rankOf({ run = 0, sequence = 0, final }: ChosenData): number {
  */
 export function rankAfterFork(fork: GuestFork | undefined, data: ChosenData, rank = rankOf(data)): number {
   const isBefore = fork && (data.run ?? 0) < fork.run && Date.parse(data.dataTime ?? "") < Date.parse(fork.historyTime);
-  return isBefore ? rank / RUN_NUMBERS : rank;
+  return isBefore ? rank / (MAX_RUN + 1) : rank;
 }
 
 /** Whether a guest can start from the disk. A disk that it once ran on (`Own`) needs a run number to show its age. */

@@ -13,6 +13,7 @@ import {
   NODE_CHANGED,
   NOT_CONFIRMED,
   newRun,
+  runStatus,
   volumesOf,
 } from "../../../crds/index.ts";
 import { classify, QuorateError } from "../../../lib/errors.ts";
@@ -167,7 +168,7 @@ export class GuestWatch extends GuestPoll {
     const isUncounted = running && hasBegun && !this.intended.has(guest.metadata.name);
     const isValid = number > 0 && number >= onDisks && lastNodeName === node && !isUncounted;
     if (running && !isValid) return this.#newRun(guest, startedAt ?? startTime);
-    return { run: runOf(isValid ? number : this.#nextRun(guest), startedAt ?? startTime) };
+    return { run: runStatus(isValid ? number : this.#nextRun(guest), startedAt ?? startTime) };
   }
 
   /** The guests of this node that have a process, and are not being started. */
@@ -340,10 +341,6 @@ export class GuestWatch extends GuestPoll {
 
 function withoutTransitionTimes(json = ""): string {
   return json.replaceAll(/"lastTransitionTime":"[^"]*"/g, "");
-}
-
-function runOf(number: number, startTime: string | undefined): NonNullable<GuestStatus["run"]> {
-  return { number, ...(startTime !== undefined && { startTime }) };
 }
 
 /**

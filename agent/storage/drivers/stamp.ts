@@ -2,7 +2,7 @@
  * A stamp records how recent the data of a disk or snapshot is: which run of the guest (counted by its starts) wrote
  * it, and how far into that run it reaches. Drivers store stamps, and never interpret them.
  */
-import { rankOf } from "../../../crds/index.ts";
+import { MAX_RUN, rankOf } from "../../../crds/index.ts";
 import { rfc3339 } from "../../../lib/kube/index.ts";
 import type { JobId } from "./names.ts";
 
@@ -61,8 +61,6 @@ function sessionsIn({ sessionId, includedSessionIds: ids }: Partial<Record<keyof
   return { ...(isId(sessionId) && { sessionId }), ...afterSession({ includedSessionIds }) };
 }
 
-/** The highest guest run number. Copies are ranked by `run * 2 ** 32 + sequence`, which must be a safe integer. */
-const MAX_RUN = 2 ** 21 - 1;
 const MAX_SEQUENCE = 2 ** 32 - 2;
 
 /** The stamp of a disk that the guest is about to write to. @param migrated a live migration's last snapshot */
