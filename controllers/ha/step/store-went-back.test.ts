@@ -47,6 +47,15 @@ describe("after an etcd restore", () => {
     assert.equal(result.state.storeWentBack?.since, 1000);
   });
 
+  test("a settled report is handled again after a minute, but does not prolong the handling of another", () => {
+    const settled = { settledAt: 0, settledReturns: sign.storeWentBack };
+    const given = view({ storeWentBack: [...sign.storeWentBack], nodes: { n1: node({ reportsRestore: true }) } });
+    const since = (more, now) =>
+      step(state(record("Started", "n1"), { ...settled, ...more }), given, now).state.storeWentBack?.since;
+    const other = { storeWentBack: { since: 1000, waitsFor: "", signs: ["n2"] } };
+    assert.deepEqual([since({}, 59_000), since({}, 60_000), since(other, 60_000)], [undefined, 60_000, 1000]);
+  });
+
   test("it waits for each live node to renew, and to say which guests run there", () => {
     assert.match(waitsFor({}) ?? "", /agent of node n1 has not renewed its Lease since/);
     assert.match(waitsFor({ nodes: spoken(1000) }) ?? "", /n1 has not renewed/);

@@ -24,7 +24,7 @@ export function handleStoreWentBack(world: World): readonly AnyChange[] | undefi
   // acknowledgement, so repeat the handling periodically while a member still reports the restore. Other
   // agents cannot resume, so a repetition for them would only discard the confirmations of absent hosts.
   const isMissed = Object.values(view.nodes).some(({ member, reportsRestore }) => member && reportsRestore);
-  const isRepeatDue = isMissed && now - settledAt >= EVENT_REPEAT_INTERVAL;
+  const isRepeatDue = known === undefined && isMissed && now - settledAt >= EVENT_REPEAT_INTERVAL;
   const signs = (view.storeWentBack ?? []).filter((each) => isRepeatDue || !settledReturns.includes(each));
   if (known === undefined) {
     if (signs.length === 0) return undefined;
