@@ -3,6 +3,8 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { Ledger } from "../../agent/ha/ledger/index.ts";
 import {
+  ADOPT_ANNOTATION,
+  adoptOn,
   BACKUPS,
   CLUSTERS,
   DISK_INVENTORIES,
@@ -13,6 +15,7 @@ import {
   REPLICATION_JOBS,
 } from "../../crds/index.ts";
 import { LONG } from "../../lib/testing/long.ts";
+import { change, create, remove } from "../administration.ts";
 import { NAMESPACE } from "../cluster-objects.ts";
 import { makeWorld } from "../make-world.ts";
 import { parseScenario } from "../scenario.ts";
@@ -415,6 +418,27 @@ describe("a Guest that was recreated after the backup of etcd", () => {
       50: power(true, ...THREE),
     };
     assert.deepEqual((await play({ steps, until: 85 })).starts, [["node2", 0]]);
+  });
+
+  it("does not take the disks of a successor that runs under another name", async () => {
+    const steps = { 20: MOVED[20], 22: { op: "service.want", service, state: "stopped" }, 60: restore };
+    const world = await worldOf({ guest: { jobs: { node2: { interval: 10 } } }, steps, until: 150 });
+    world.time.at(35_000, () => {
+      const [{ spec, status }] = world.api.all(GUESTS);
+      for (const kind of [HA_RESOURCES, GUESTS]) remove(world, kind, service);
+      const metadata = { namespace: NAMESPACE, name: "renamed" };
+      create(world, GUESTS, { metadata, spec: { ...spec, vmid: status.vmid, runStrategy: "Always" } });
+    });
+    world.time.at(42_000, () => {
+      const annotations = { [ADOPT_ANNOTATION]: adoptOn(world.api.all(GUESTS)[0].metadata.uid, "node1") };
+      change(world, GUESTS, "renamed", { metadata: { annotations } });
+    });
+    const events = await world.run();
+    const starts = events.filter(({ t, kind }) => t > 30 && kind === "start.ok");
+    assert.deepEqual(
+      starts.map(({ subject, at }) => [subject, at]),
+      [["renamed", "node1"]],
+    );
   });
 
   if (LONG)

@@ -152,6 +152,7 @@ class Run {
     maySetAside: boolean,
   ): Promise<Unchanged | PreparedRun | ConflictingCopies> {
     const disks = await this.#inspect();
+    await this.#requireOwn(disks);
     const reasons = maySetAside ? conflictsToSetAside(this.#request, disks, copies) : [];
     if (reasons.some((reason) => reason !== undefined)) {
       // Dry run: `#plan` throws if replication would fail even after the conflicting copies become recovery points. In
@@ -201,6 +202,15 @@ class Run {
     return success;
   }
 
+  /**
+   * Refuses another Guest's disks, such as those of a renamed successor after an etcd restore. The target would label
+   * its copy for this Guest, which could then start from it while the other one runs.
+   */
+  async #requireOwn(disks: readonly VolumeState[]): Promise<void> {
+    for (const [i, ref] of this.#request.volumes.entries())
+      if ((disks[i]?.guest ?? ref.guest) !== ref.guest) await this.#driver(ref).requireGuest(ref, ref.guest);
+  }
+
   #idleStamp(): Promise<Stamp | undefined> {
     return idleStamp(this.#parts.host, jobVmid(this.#request.job));
   }
@@ -230,6 +240,7 @@ class Run {
   }
 
   async #confirm({ disks, current, stamp }: Unchanged, copies: readonly VolumeState[]): Promise<ReplicationSuccess> {
+    await this.#requireOwn(disks);
     const { job, target } = this.#request;
     const warn = (message: string) => this.#log.add(message);
     await this.#snapshotMutex.take(() => rememberIdleStamp(this.#parts.host, jobVmid(job), stamp, warn));
