@@ -95,6 +95,10 @@ export class NodeCaches {
     return { nodes: this.#nodes, guests: this.#guests };
   }
 
+  get watchedJobs(): WatchCache<ReplicationJob> {
+    return this.#jobs;
+  }
+
   /** Whether every watch cache has had contact with the API server within `STORE_FRESH_MS`. */
   get readable(): boolean {
     return this.#all.every((cache) => cache.synced && cache.lastSeenAgeMs() < STORE_FRESH_MS);

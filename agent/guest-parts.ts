@@ -289,7 +289,16 @@ function transferParts(
   const stopped = stoppedGuests(context, { drivers, guestRecords, guest, holds, requests });
   const { isAtRest } = stopped;
   const { replication: newReplication = (...args) => new NodeReplication(...args), peers } = substitutes;
-  const replication = newReplication(context, { ledger, drivers, guests, slots, isAtRest, mayBeRestored, report });
+  const replication = newReplication(context, {
+    ledger,
+    requests,
+    drivers,
+    guests,
+    slots,
+    isAtRest,
+    mayBeRestored,
+    report,
+  });
   const finalSync = (cached: Guest, signal: AbortSignal) => replication.finalSync(guests.latest(cached), signal);
   // When the simulator replaces replication, enable mirrors only if it also supplies a network to peer clusters.
   const hasPeers = substitutes.replication === undefined || peers !== undefined;

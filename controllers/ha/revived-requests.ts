@@ -9,9 +9,13 @@ import {
   HOST_OFF_ANNOTATION,
   MANAGERS,
   RECOVERY_POINTS,
+  REPLICATION_JOBS,
+  type ReplicationJob,
+  requestsCopyRemoval,
   requestsPromotionOrDiscard,
   requestsRemoval,
   requestsRollback,
+  UNSELECTED_ANNOTATION,
   WITHDRAWN_REQUEST_ANNOTATION,
 } from "../../crds/index.ts";
 import { type KubeApi, type KubeObject, patch, type ResourceType, remove, type Write } from "../../lib/kube/index.ts";
@@ -29,12 +33,13 @@ export async function withdrawRevivedRequests(
 ): Promise<readonly ClusterNode[]> {
   const list = async <T extends KubeObject>(type: ResourceType<T>) =>
     (await client.list(type, { namespace, signal })).items;
-  const [nodes, snapshots, inventories, points, backups] = await Promise.all([
+  const [nodes, snapshots, inventories, points, backups, jobs] = await Promise.all([
     list(CLUSTER_NODES),
     list(GUEST_SNAPSHOTS),
     list(DISK_INVENTORIES),
     list(RECOVERY_POINTS),
     list(BACKUPS),
+    list(REPLICATION_JOBS),
   ]);
   const writes = [
     ...nodes.flatMap(withdrawnConfirmation),
@@ -42,6 +47,7 @@ export async function withdrawRevivedRequests(
     ...inventories
       .filter(requestsRemoval)
       .map(({ metadata }) => patch(DISK_INVENTORIES, metadata, NO_REMOVALS, MANAGERS.ha)),
+    ...jobs.flatMap(withdrawnCopyRemoval),
     // Agents create these objects again, as Kept, if their data exist.
     ...points.filter(requestsPromotionOrDiscard).map((point) => remove(RECOVERY_POINTS, point)),
     ...backups.filter(({ spec }) => spec.state === "Discarded").map((backup) => remove(BACKUPS, backup)),
@@ -57,6 +63,14 @@ function withdrawnConfirmation({ metadata, status }: ClusterNode): Write[] {
     ...(metadata.annotations?.[HOST_OFF_ANNOTATION] ? [patch(CLUSTER_NODES, metadata, clearHostOff, MANAGERS.ha)] : []),
     ...(status?.fence?.lastFence?.proof ? [patch(CLUSTER_NODES, metadata, proof, MANAGERS.ha, "status")] : []),
   ];
+}
+
+/** Keeps a deleted job's copies, and restarts the delay after which a policy deletes an unselected guest's job. */
+function withdrawnCopyRemoval(job: ReplicationJob): Write[] {
+  const change = (fields: object) => [patch(REPLICATION_JOBS, job.metadata, fields, MANAGERS.ha)];
+  if (requestsCopyRemoval(job)) return change({ spec: { removalPolicy: "Keep" } });
+  if (job.metadata.annotations?.[UNSELECTED_ANNOTATION] === undefined) return [];
+  return change({ metadata: { annotations: { [UNSELECTED_ANNOTATION]: null } } });
 }
 
 function withdrawnRollback({ metadata, spec }: GuestSnapshot): Write {

@@ -2,6 +2,7 @@
 import {
   dataByNode,
   GUESTS_ANNOTATION,
+  isSettlingRestore,
   MANAGERS,
   mayNeedSyncCopy,
   parseRunningGuests,
@@ -69,7 +70,8 @@ export function planUnselected(
   const data = dataByNode(found, [home], sources).get(home);
   const isHome =
     isOnline(nodes.get(home)) && data?.is === "Newest" && !SOURCE_LACKS_DATA.has(status?.lastRun?.reason ?? "");
-  if (wallMs >= sinceMs + delayMs && isHome) return { ...of, owner, work: removeWithCopies(job) };
+  const isDue = wallMs >= sinceMs + delayMs && !isSettlingRestore(cluster);
+  if (isDue && isHome) return { ...of, owner, work: removeWithCopies(job) };
   return { ...of, owner, work: NOTHING, removalMs: sinceMs + delayMs };
 }
 

@@ -3,7 +3,7 @@
  * controllers withdraw all that are open. Agents read a request again after they have ruled out a restore. Pure.
  */
 import { findCondition } from "../conditions.ts";
-import type { DiskInventory, GuestSnapshot, RecoveryPoint } from "../types.ts";
+import type { DiskInventory, GuestSnapshot, RecoveryPoint, ReplicationJob } from "../types.ts";
 
 /** Annotation of a GuestSnapshot: the `spec.restoreRequest` that was open after an etcd restore, and is refused. */
 export const WITHDRAWN_REQUEST_ANNOTATION = "quorate.dev/withdrawn-request";
@@ -21,4 +21,8 @@ export function requestsPromotionOrDiscard(point: RecoveryPoint): boolean {
 
 export function requestsRemoval({ spec: { remove = [], removeLeftovers = [] } }: DiskInventory): boolean {
   return remove.length + removeLeftovers.length > 0;
+}
+
+export function requestsCopyRemoval({ metadata, spec }: ReplicationJob): boolean {
+  return metadata.deletionTimestamp !== undefined && spec.removalPolicy !== "Keep";
 }

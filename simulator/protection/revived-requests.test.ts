@@ -1,7 +1,15 @@
 /** Requests that replace or destroy data are not executed when an etcd restore brings them back. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { BACKUPS, DISK_INVENTORIES, GUEST_SNAPSHOTS, GUESTS, RECOVERY_POINTS, RESTORES } from "../../crds/index.ts";
+import {
+  BACKUPS,
+  DISK_INVENTORIES,
+  GUEST_SNAPSHOTS,
+  GUESTS,
+  RECOVERY_POINTS,
+  REPLICATION_JOBS,
+  RESTORES,
+} from "../../crds/index.ts";
 import { LONG } from "../../lib/testing/long.ts";
 import { change } from "../administration.ts";
 import { parseScenario } from "../scenario.ts";
@@ -117,6 +125,23 @@ if (LONG) {
     const world = await play({ ...deleted, ...revive(request, edit(DISK_INVENTORIES, { remove: null })) }, 50);
     const { spec, status } = first(world, DISK_INVENTORIES);
     assert.deepEqual([world.api.all(GUESTS), spec, status.disks.length], [[], {}, 1]);
+  });
+
+  test("a revived deletion of a job keeps its copy", async () => {
+    const steps = {
+      5: op("job.add", { target: "node2", interval: 10 }),
+      20: KILL[1],
+      21: op("job.delete", { target: "node2" }),
+      30: BACKUP,
+      31: edit(REPLICATION_JOBS, { removalPolicy: "Keep" }),
+      33: START[1],
+      45: RESTORE,
+    };
+    const world = await play(steps, 110);
+    assert.deepEqual(
+      [world.api.all(REPLICATION_JOBS), world.api.all(DISK_INVENTORIES)[1].status.disks.length],
+      [[], 1],
+    );
   });
 
   test("a pin that the restore has erased returns to the RecoveryPoint", async () => {

@@ -78,6 +78,7 @@ class Lab extends FakeCopies {
       storage: () => this.driver(),
       parts: async (target) => this.parts(target),
       locks: this.locks,
+      isRemovalConfirmed: async () => true,
       slots: new TransferSlots(() => this.cluster?.spec.replication.maxParallelRuns ?? Infinity),
     });
   }

@@ -6,7 +6,9 @@ import {
   type Migration,
   pendingVolumes,
   RECOVERY_POINTS,
+  REPLICATION_JOBS,
   type ReplicationJob,
+  requestsCopyRemoval,
 } from "../../../crds/index.ts";
 import { QuorateError } from "../../../lib/errors.ts";
 import type { WatchCache } from "../../../lib/kube/index.ts";
@@ -14,7 +16,7 @@ import { RecentMap } from "../../../lib/recent-map.ts";
 import { Identity } from "../../cluster/identity/index.ts";
 import type { Collaborators, ContextOf, NodeContext } from "../../context.ts";
 import { type Guests, type GuestWatch, guestDefinition, vmidOf } from "../../guests/drivers/index.ts";
-import type { Ledger } from "../../ha/ledger/index.ts";
+import type { Ledger, RequestGuard } from "../../ha/ledger/index.ts";
 import type { ChannelHandler } from "../../peer/index.ts";
 import { type TransferSlots, watchOf } from "../../runtime/index.ts";
 import { jobVmid } from "../../storage/drivers/index.ts";
@@ -33,6 +35,7 @@ import { withoutPause } from "./without-pause.ts";
 export interface NodeReplicationOptions extends NodeContext {
   readonly ledger: Pick<Ledger, "knowsLaterRun" | "isNewBoot">;
   readonly mayBeRestored: () => boolean;
+  readonly requests: RequestGuard;
   readonly drivers: Guests;
   readonly guests: GuestWatch;
   /** Whether the guest has no process on this node, and is not being started. */
@@ -82,7 +85,7 @@ export class NodeReplication {
 
   constructor(context: ContextOf<NodeReplicationOptions>, collaborators: Collaborators<NodeReplicationOptions>) {
     const options = { ...context, ...collaborators };
-    const { client, host, clock, log, node, namespace, caches, storages } = options;
+    const { client, host, clock, log, node, namespace, caches, storages, requests } = options;
     this.#options = options;
     this.#transport = options.transport ?? {
       identity: new Identity({ client, host, clock, log, node, namespace }),
@@ -125,7 +128,12 @@ export class NodeReplication {
       storage: (name) => storages.of(name),
       parts: (target, guest) => this.#parts(target, guest),
       mayBeOutdated: (guest) => this.mayBeOutdated(guest),
+      isRemovalConfirmed: async ({ metadata }) => {
+        const job = (await requests.isSettled()) ? await client.get(REPLICATION_JOBS, metadata) : undefined;
+        return job !== undefined && job.metadata.uid === metadata.uid && requestsCopyRemoval(job);
+      },
     });
+    requests.track(caches.watchedJobs, requestsCopyRemoval);
   }
 
   /** Starts the jobs that are due. */

@@ -1,5 +1,12 @@
 import { isDeepStrictEqual } from "node:util";
-import { type Cluster, findCondition, type Guest, hadMoves, type ReplicationJob } from "../../../crds/index.ts";
+import {
+  type Cluster,
+  findCondition,
+  type Guest,
+  hadMoves,
+  type ReplicationJob,
+  requestsCopyRemoval,
+} from "../../../crds/index.ts";
 import { classify, QuorateError } from "../../../lib/errors.ts";
 import { rfc3339 } from "../../../lib/kube/index.ts";
 import type { NodeContext } from "../../context.ts";
@@ -44,6 +51,8 @@ export interface RemovalOptions extends Pick<NodeContext, "node" | "namespace" |
   readonly storage: (name: string) => StorageDriver | undefined;
   readonly parts: (target: string, guest: Guest) => Promise<{ readonly target: ReplicationTarget }>;
   readonly slots: TransferSlots;
+  /** Whether an etcd restore is ruled out, and the job still requests the removal of its copies. */
+  readonly isRemovalConfirmed: (job: ReplicationJob) => Promise<boolean>;
 }
 
 type WriteStatus = (job: ReplicationJob, status: AgentJobStatus) => Promise<void>;
@@ -76,8 +85,7 @@ export class Removals {
     for (const name of this.#removeAt.keys())
       if (!jobs().some(({ metadata }) => metadata.name === name)) this.#removeAt.delete(name);
     const { status, spec, metadata } = job;
-    if (status?.sourceNodeName !== node || status.jobId === undefined || spec.removalPolicy === "Keep")
-      return undefined;
+    if (status?.sourceNodeName !== node || status.jobId === undefined || !requestsCopyRemoval(job)) return undefined;
     if (status.lastAttemptTime === undefined || findCondition(job, COPIES_UNWANTED)?.status !== "True")
       return undefined;
     const answer = findCondition(job, COPIES_REMOVED);
@@ -92,7 +100,8 @@ export class Removals {
   }
 
   async #remove(job: ReplicationJob, guest: Guest, unanswered: boolean): Promise<void> {
-    const { clock, log, namespace, node, volumes, storage, parts, nodes, locks, slots } = this.#options;
+    const { clock, log, namespace, node, volumes, storage, parts, nodes, locks, slots, isRemovalConfirmed } =
+      this.#options;
     const { name } = job.metadata;
     const answer = (holds: boolean, reason: string, message: string) => {
       const before = ownedBefore(job);
@@ -119,6 +128,7 @@ export class Removals {
       // Fail on an unreachable node now: waiting for it under the guest's lock would block the guest's other jobs.
       for (const target of targets.filter((each) => each !== node && nodes().includes(each)))
         await (await parts(target, guest)).target.describe(volumes(guest));
+      if (!(await isRemovalConfirmed(job))) throw new QuorateError("Aborted", "an etcd restore is not ruled out");
       lock = await acquire("Removal");
       const now = this.#options.guest(job.spec.guestName);
       if (now?.status?.nodeName !== node || now.status.lastNodeName !== node) return;

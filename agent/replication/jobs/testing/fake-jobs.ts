@@ -49,6 +49,7 @@ export function jobRunnerWithFakes(options: FakeJobsOptions): JobRunner {
       };
     },
     locks: new GuestLocks(clock),
+    isRemovalConfirmed: async () => true,
     slots: new TransferSlots(() => Infinity),
   });
 }

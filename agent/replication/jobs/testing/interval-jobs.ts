@@ -39,6 +39,7 @@ export class IntervalJobs {
       storage: () => lab.n1.storage,
       parts: async () => ({ ...lab.parts(lab.n1, lab.n2), target: lab.client(lab.n1, lab.n2) }),
       locks: new GuestLocks(clock),
+      isRemovalConfirmed: async () => true,
       slots: new TransferSlots(() => 1),
     });
   }
