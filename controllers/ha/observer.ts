@@ -238,6 +238,7 @@ export class LeaseObserver {
         const observed = {
           member: isMember,
           ...(isMember && !confirmed.has(name) && { memberInDoubt: true }),
+          ...(isMember && spoke === undefined && !this.#isSilent(name, now) && { agentInDoubt: true }),
           // An agent that reports an etcd restore reacquires its released Lease only after the CRM has settled that.
           agentAlive: alive.has(name) || (isMember && this.#reportedReturns.has(name)),
           ...(this.#reportedReturns.has(name) && { reportsRestore: true }),

@@ -59,6 +59,7 @@ export interface NodeObservation {
   /** Whether `spec.fencing.afterSuccess: None` keeps the node's guests from failing over automatically. */
   readonly guestsWait?: boolean;
   readonly memberInDoubt?: boolean;
+  readonly agentInDoubt?: boolean;
   readonly reportsRestore?: boolean;
   readonly staysReleased?: boolean;
   readonly abandoned?: readonly string[];
@@ -130,6 +131,7 @@ function nodeView(name: string, input: ViewInput): NodeView {
   return {
     member: observed?.member ?? false,
     ...(observed?.memberInDoubt && { memberInDoubt: true }),
+    ...(observed?.agentInDoubt && { agentInDoubt: true }),
     ...(observed?.reportsRestore && { reportsRestore: true }),
     ...(observed?.staysReleased && { staysReleased: true }),
     agentAlive: observed?.agentAlive ?? false,

@@ -97,6 +97,8 @@ describe("a guest whose node is lost", () => {
     const joined = node({ agentAlive: false, lease: "none", spokeAt: 1_000 });
     assert.equal(next(joined, hour), "Recovery n1");
     assert.equal(next(joined, minute), "Started n3");
+    assert.equal(next(node({ agentAlive: false, agentInDoubt: true }), hour), "Recovery n1");
+    assert.equal(next(node({ agentAlive: false }), hour), "Started n3");
     assert.equal(next(node(), hour, ["n2"]), "Started n2");
     assert.equal(next(lost, hour, ["n2"]), "Started n3");
   });

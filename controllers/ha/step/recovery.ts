@@ -128,10 +128,11 @@ function awaitsHolder({ id, record, view }: Case, target: string, world: World):
   });
 }
 
-/** Whether the host has rejoined, but its fence has not ended yet or its agent has not acquired the Lease yet. */
+/** Whether the host is a member, but its fence has not ended yet or its agent is not yet known to hold the Lease. */
 function isReturning(node: string, world: World): boolean {
-  const { member, agentAlive, spokeAt, abandoned } = named(world.view.nodes, node) ?? {};
-  return isOnline(world, node) ? !agentAlive && spokeAt !== undefined : member === true && !abandoned;
+  const { member, agentAlive, agentInDoubt, spokeAt, abandoned } = named(world.view.nodes, node) ?? {};
+  if (!isOnline(world, node)) return member === true && !abandoned;
+  return !agentAlive && (spokeAt !== undefined || agentInDoubt === true);
 }
 
 /**

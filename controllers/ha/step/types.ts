@@ -258,6 +258,8 @@ export interface NodeView {
    * When the node's agent last updated its Lease, which it can do without holding it. Absent unless that was recent.
    */
   readonly spokeAt?: Milliseconds;
+  /** The Lease has been watched too briefly to show whether the agent runs, as after a change of the timings. */
+  readonly agentInDoubt?: true;
   /** Whether the CRM may use fence devices on the node, which must be out of corosync, with an unresponsive agent. */
   readonly hardwareFencing: boolean;
   /** The node's guests do not fail over automatically, because of `spec.fencing.afterSuccess: None`. */
