@@ -421,8 +421,9 @@ describe("a Guest that was recreated after the backup of etcd", () => {
   });
 
   it("does not take the disks of a successor that runs under another name", async () => {
-    const steps = { 20: MOVED[20], 22: { op: "service.want", service, state: "stopped" }, 60: restore };
-    const world = await worldOf({ guest: { jobs: { node2: { interval: 10 } } }, steps, until: 150 });
+    const stop = { op: "service.want", service, state: "stopped" };
+    const steps = { 12: { op: "snapshot.take", service }, 20: MOVED[20], 22: stop, 60: restore };
+    const world = await worldOf({ guest: { jobs: { node2: { interval: 10 } } }, steps, until: 90, protection: true });
     world.time.at(35_000, () => {
       const [{ spec, status }] = world.api.all(GUESTS);
       for (const kind of [HA_RESOURCES, GUESTS]) remove(world, kind, service);
@@ -439,6 +440,8 @@ describe("a Guest that was recreated after the backup of etcd", () => {
       starts.map(({ subject, at }) => [subject, at]),
       [["renamed", "node1"]],
     );
+    const snapshot = world.api.all(GUEST_SNAPSHOTS).find(({ spec }) => spec.guestName === service);
+    assert.equal(findCondition(snapshot, "Ready").reason, "OtherGuest");
   });
 
   if (LONG)

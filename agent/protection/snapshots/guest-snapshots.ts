@@ -284,12 +284,14 @@ export class GuestSnapshots {
   }
 
   async #show({ guest, sets, volumes }: Pass, object: GuestSnapshot): Promise<void> {
-    const { caches, node } = this.#parts;
+    const { caches, node, storages } = this.#parts;
     const set = sets.find(({ name }) => name === object.status?.snapshotName);
     const [lacking] = volumesIn(object, volumes).filter(
       ({ volume }) => !set?.volumes.some((of) => of.volume === volume),
     );
     if (set === undefined || lacking !== undefined) {
+      // The snapshot may be intact on the disks of a renamed successor, so do not advise its deletion.
+      for (const ref of volumes) await storages.of(ref.storage)?.requireGuest(ref, ref.guest);
       const what = set === undefined ? "it" : `its volume "${lacking?.volume}"`;
       const message = `${what} is not on the guest's disks on ${node}. If a failover came before it was replicated, see kubectl quorate recovery-points; else delete the object`;
       const lost = { status: "False", reason: "DataMissing", message } as const;
