@@ -272,7 +272,6 @@ export const WRITERS: readonly Writer[] = [
     sets: ["status.state"],
   },
   { kind: "ReplicationJob", ...MEMBERSHIP, owns: [], deletes: true },
-  { kind: "ReplicationJob", ...CRM, owns: [], sets: ["spec.removalPolicy", annotation(UNSELECTED_ANNOTATION)] },
   { kind: "ReplicationJob", manager: AGENT, who: "the agent of the source", owns: ["status"] },
   {
     kind: "ReplicationJob",

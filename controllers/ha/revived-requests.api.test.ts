@@ -6,8 +6,6 @@ import {
   DISK_INVENTORIES,
   GUEST_SNAPSHOTS,
   RECOVERY_POINTS,
-  REPLICATION_JOBS,
-  UNSELECTED_ANNOTATION,
   WITHDRAWN_REQUEST_ANNOTATION,
 } from "../../crds/index.ts";
 import { KubeClient } from "../../lib/kube/index.ts";
@@ -34,12 +32,6 @@ test("the controllers may withdraw requests, but not request a removal", { skip:
     const { metadata } = await create(BACKUPS, state.toLowerCase(), { guestName: "web1", storeName: "vault" });
     await admin.mergePatch(BACKUPS, metadata, { spec: { state } }, how);
   }
-  for (const name of ["deleted", "unselected"]) {
-    const { metadata } = await create(REPLICATION_JOBS, name, { guestName: name, targetNodeName: "n2" });
-    const marks = { finalizers: ["quorate.dev/replication"], annotations: { [UNSELECTED_ANNOTATION]: "2026" } };
-    await admin.mergePatch(REPLICATION_JOBS, metadata, { metadata: marks }, how);
-  }
-  await controlPlane.kubectl(["delete", "replicationjob", "deleted", "-n", namespace, "--wait=false"]);
 
   const client = await controllersClient(controlPlane);
   await withdrawRevivedRequests({ client, namespace }, t.signal);
@@ -47,9 +39,6 @@ test("the controllers may withdraw requests, but not request a removal", { skip:
   assert.deepEqual((await admin.get(DISK_INVENTORIES, inventory.metadata)).spec, {});
   const { annotations } = (await admin.get(GUEST_SNAPSHOTS, snapshot.metadata)).metadata;
   assert.equal(annotations[WITHDRAWN_REQUEST_ANNOTATION], "2");
-  const [deleted, unselected] = (await admin.list(REPLICATION_JOBS, { namespace })).items;
-  assert.deepEqual([deleted.spec.removalPolicy, unselected.spec.removalPolicy], ["Keep", "Delete"]);
-  assert.equal(unselected.metadata.annotations?.[UNSELECTED_ANNOTATION], undefined);
   for (const spec of removals)
     await assert.rejects(client.mergePatch(DISK_INVENTORIES, inventory.metadata, { spec }, how), /may only withdraw/);
 });

@@ -9,13 +9,9 @@ import {
   HOST_OFF_ANNOTATION,
   MANAGERS,
   RECOVERY_POINTS,
-  REPLICATION_JOBS,
-  type ReplicationJob,
-  requestsCopyRemoval,
   requestsPromotionOrDiscard,
   requestsRemoval,
   requestsRollback,
-  UNSELECTED_ANNOTATION,
   WITHDRAWN_REQUEST_ANNOTATION,
 } from "../../crds/index.ts";
 import { type KubeApi, type KubeObject, patch, type ResourceType, remove, type Write } from "../../lib/kube/index.ts";
@@ -24,7 +20,7 @@ import { execute } from "../runtime/index.ts";
 const NO_REMOVALS = { spec: { remove: null, removeLeftovers: null } };
 
 /**
- * Requests that are whole objects, such as Restores, need no write: `predatesRestore` refuses them.
+ * Requests that are whole objects, such as Restores or deleted jobs, need no write: `predatesRestore` refuses them.
  * @returns the ClusterNodes afterwards. A status write based on cached ones would undo the withdrawal
  */
 export async function withdrawRevivedRequests(
@@ -33,13 +29,12 @@ export async function withdrawRevivedRequests(
 ): Promise<readonly ClusterNode[]> {
   const list = async <T extends KubeObject>(type: ResourceType<T>) =>
     (await client.list(type, { namespace, signal })).items;
-  const [nodes, snapshots, inventories, points, backups, jobs] = await Promise.all([
+  const [nodes, snapshots, inventories, points, backups] = await Promise.all([
     list(CLUSTER_NODES),
     list(GUEST_SNAPSHOTS),
     list(DISK_INVENTORIES),
     list(RECOVERY_POINTS),
     list(BACKUPS),
-    list(REPLICATION_JOBS),
   ]);
   const writes = [
     ...nodes.flatMap(withdrawnConfirmation),
@@ -47,7 +42,6 @@ export async function withdrawRevivedRequests(
     ...inventories
       .filter(requestsRemoval)
       .map(({ metadata }) => patch(DISK_INVENTORIES, metadata, NO_REMOVALS, MANAGERS.ha)),
-    ...jobs.flatMap(withdrawnCopyRemoval),
     // Agents create these objects again, as Kept, if their data exist.
     ...points.filter(requestsPromotionOrDiscard).map((point) => remove(RECOVERY_POINTS, point)),
     ...backups.filter(({ spec }) => spec.state === "Discarded").map((backup) => remove(BACKUPS, backup)),
@@ -63,14 +57,6 @@ function withdrawnConfirmation({ metadata, status }: ClusterNode): Write[] {
     ...(metadata.annotations?.[HOST_OFF_ANNOTATION] ? [patch(CLUSTER_NODES, metadata, clearHostOff, MANAGERS.ha)] : []),
     ...(status?.fence?.lastFence?.proof ? [patch(CLUSTER_NODES, metadata, proof, MANAGERS.ha, "status")] : []),
   ];
-}
-
-/** Keeps a deleted job's copies, and restarts the delay after which a policy deletes an unselected guest's job. */
-function withdrawnCopyRemoval(job: ReplicationJob): Write[] {
-  const change = (fields: object) => [patch(REPLICATION_JOBS, job.metadata, fields, MANAGERS.ha)];
-  if (requestsCopyRemoval(job)) return change({ spec: { removalPolicy: "Keep" } });
-  if (job.metadata.annotations?.[UNSELECTED_ANNOTATION] === undefined) return [];
-  return change({ metadata: { annotations: { [UNSELECTED_ANNOTATION]: null } } });
 }
 
 function withdrawnRollback({ metadata, spec }: GuestSnapshot): Write {

@@ -2,7 +2,7 @@
 import {
   dataByNode,
   GUESTS_ANNOTATION,
-  isSettlingRestore,
+  lastRestoreMs,
   MANAGERS,
   mayNeedSyncCopy,
   parseRunningGuests,
@@ -70,9 +70,10 @@ export function planUnselected(
   const data = dataByNode(found, [home], sources).get(home);
   const isHome =
     isOnline(nodes.get(home)) && data?.is === "Newest" && !SOURCE_LACKS_DATA.has(status?.lastRun?.reason ?? "");
-  const isDue = wallMs >= sinceMs + delayMs && !isSettlingRestore(cluster);
-  if (isDue && isHome) return { ...of, owner, work: removeWithCopies(job) };
-  return { ...of, owner, work: NOTHING, removalMs: sinceMs + delayMs };
+  // An etcd restore can bring back a label that the user had corrected, so the delay begins again.
+  const removalMs = Math.max(sinceMs, lastRestoreMs(cluster) || 0) + delayMs;
+  if (wallMs >= removalMs && isHome) return { ...of, owner, work: removeWithCopies(job) };
+  return { ...of, owner, work: NOTHING, removalMs };
 }
 
 /**

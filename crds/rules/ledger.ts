@@ -167,9 +167,14 @@ export function isSettlingRestore(cluster: Pick<Cluster, "status"> | undefined):
   return findCondition(cluster, STORE_WENT_BACK)?.status === "True";
 }
 
+/** When the controllers last detected or settled an etcd restore. NaN if they never have. */
+export function lastRestoreMs(cluster: Pick<Cluster, "status"> | undefined): number {
+  return Date.parse(findCondition(cluster, STORE_WENT_BACK)?.lastTransitionTime ?? "");
+}
+
 /** Whether a request of this time may have returned with an etcd restore, after it was carried out or cancelled. */
 export function predatesRestore(cluster: Pick<Cluster, "status"> | undefined, time = ""): boolean {
-  return Date.parse(findCondition(cluster, STORE_WENT_BACK)?.lastTransitionTime ?? "") >= Date.parse(time);
+  return lastRestoreMs(cluster) >= Date.parse(time);
 }
 
 /**
@@ -181,9 +186,8 @@ export function isKeptAfterRestore(
   timeMs: number,
   wallMs: number,
 ): boolean {
-  const { status, lastTransitionTime = "" } = findCondition(cluster, STORE_WENT_BACK) ?? {};
-  const changedMs = Date.parse(lastTransitionTime);
-  return timeMs <= changedMs && (status === "True" || wallMs < changedMs + RETENTION_GRACE_MS);
+  const changedMs = lastRestoreMs(cluster);
+  return timeMs <= changedMs && (isSettlingRestore(cluster) || wallMs < changedMs + RETENTION_GRACE_MS);
 }
 
 /** Parses a Lease's `LEDGER_ANNOTATION`. Drops malformed entries, which would block their guests' starts forever. */

@@ -1,4 +1,4 @@
-import { CLUSTERS, isSettlingRestore, nodeLeaseName } from "../../../crds/index.ts";
+import { CLUSTERS, isSettlingRestore, nodeLeaseName, predatesRestore } from "../../../crds/index.ts";
 import { QuorateError } from "../../../lib/errors.ts";
 import { type KubeObject, LEASES, subscribeToFingerprints, type WatchCache } from "../../../lib/kube/index.ts";
 import type { NodeContext } from "../../context.ts";
@@ -9,8 +9,11 @@ const POLL_MS = 1_000;
 
 /** Delays requests that replace or destroy data, until the controllers have withdrawn any from an etcd backup. */
 export interface RequestGuard {
-  /** Whether an etcd restore is ruled out or settled. If so, read the request again, uncached, before executing it. */
-  isSettled(): Promise<boolean>;
+  /**
+   * Whether an etcd restore is ruled out or settled. If so, read the request again, uncached, before executing it.
+   * @param requestTime replaces that read for a request that is never withdrawn, which must be later than any restore
+   */
+  isSettled(requestTime?: string): Promise<boolean>;
   /** Waits for `isSettled`, and until the named Guest shows its last run. @throws QuorateError Aborted */
   untilSettled(guestName: string, signal?: AbortSignal): Promise<void>;
   /**
@@ -24,12 +27,13 @@ export function requestGuard(
   { client, caches, clock, namespace, node }: NodeContext,
   { ledger, mayBeRestored }: { readonly ledger: Ledger; readonly mayBeRestored: () => boolean },
 ): RequestGuard {
-  const isSettled = async () => {
+  const isSettled = async (requestTime?: string) => {
     // The next Lease renewal and the cached Cluster would both show a restore too late.
     const isBehind = await ledger.isLeaseRestored(() => client.get(LEASES, { namespace, name: nodeLeaseName(node) }));
     const cluster = caches.cluster();
     if (isBehind || mayBeRestored() || cluster === undefined) return false;
-    return !isSettlingRestore(await client.get(CLUSTERS, cluster.metadata));
+    const current = await client.get(CLUSTERS, cluster.metadata);
+    return !isSettlingRestore(current) && !predatesRestore(current, requestTime);
   };
   const lacksRun = (name: string) => {
     const guest = caches.guest(name);

@@ -83,6 +83,7 @@ describe("the status of a job on a real API server", { skip }, () => {
         quiesce: async () => async () => undefined,
       }),
       locks: new GuestLocks(systemClock),
+      isRemovalConfirmed: async () => true,
       slots: new TransferSlots(() => Infinity),
     });
     runner.tick(new AbortController().signal);

@@ -6,9 +6,9 @@ import {
   type Migration,
   pendingVolumes,
   RECOVERY_POINTS,
-  REPLICATION_JOBS,
   type ReplicationJob,
   requestsCopyRemoval,
+  uidsOf,
 } from "../../../crds/index.ts";
 import { QuorateError } from "../../../lib/errors.ts";
 import type { WatchCache } from "../../../lib/kube/index.ts";
@@ -128,10 +128,7 @@ export class NodeReplication {
       storage: (name) => storages.of(name),
       parts: (target, guest) => this.#parts(target, guest),
       mayBeOutdated: (guest) => this.mayBeOutdated(guest),
-      isRemovalConfirmed: async ({ metadata }) => {
-        const job = (await requests.isSettled()) ? await client.get(REPLICATION_JOBS, metadata) : undefined;
-        return job !== undefined && job.metadata.uid === metadata.uid && requestsCopyRemoval(job);
-      },
+      isRemovalConfirmed: ({ metadata }) => requests.isSettled(metadata.deletionTimestamp),
     });
     requests.track(caches.watchedJobs, requestsCopyRemoval);
   }
@@ -198,9 +195,10 @@ export class NodeReplication {
     return { nodes: caches.nodes().map(({ metadata }) => metadata.name), mayHave };
   }
 
-  /** The callbacks with which a replication run checks the guest's state, and freezes or pauses it for a snapshot. */
+  /** What a replication run needs to check the guest's state, and to freeze or pause it for a snapshot. */
   source(guest: Guest) {
     return {
+      uids: uidsOf(guest),
       isAtRest: () => this.#options.isAtRest(guest),
       mayBeStale: () => this.mayBeStale(guest),
       isMigrating: () => this.#options.locks.isHeld(guest.metadata.name, "MigrationMemory"),

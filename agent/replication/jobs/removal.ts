@@ -51,7 +51,7 @@ export interface RemovalOptions extends Pick<NodeContext, "node" | "namespace" |
   readonly storage: (name: string) => StorageDriver | undefined;
   readonly parts: (target: string, guest: Guest) => Promise<{ readonly target: ReplicationTarget }>;
   readonly slots: TransferSlots;
-  /** Whether an etcd restore is ruled out, and the job still requests the removal of its copies. */
+  /** Whether an etcd restore since the job's deletion is ruled out. The user may have cancelled the removal. */
   readonly isRemovalConfirmed: (job: ReplicationJob) => Promise<boolean>;
 }
 

@@ -56,6 +56,8 @@ export interface ReplicationParts {
    * snapshot fails.
    */
   readonly quiesce: (level: QuiesceLevel) => Promise<ReleaseHold>;
+  /** The uids that the guest's disks may carry. If absent, any is accepted. */
+  readonly uids?: readonly (string | undefined)[];
   /** Whether the guest has no process here, and is not being started. If absent, the guest is assumed to run. */
   readonly isAtRest?: () => Promise<boolean>;
   /** See `NodeReplication.mayBeStale`. */

@@ -208,7 +208,7 @@ class Run {
    */
   async #requireOwn(disks: readonly VolumeState[]): Promise<void> {
     for (const [i, ref] of this.#request.volumes.entries())
-      if ((disks[i]?.guest ?? ref.guest) !== ref.guest) await this.#driver(ref).requireGuest(ref, ref.guest);
+      if (this.#parts.uids?.includes(disks[i]?.guest) === false) await this.#driver(ref).requireGuest(ref, ref.guest);
   }
 
   #idleStamp(): Promise<Stamp | undefined> {
