@@ -371,7 +371,7 @@ export class ClusterCrm {
   }
 
   #isSettled(now: Milliseconds): boolean {
-    return now - this.#listensSince > SETTLE_MS;
+    return Math.min(now - this.#listensSince, this.#watch.observer.historyMs(now)) > SETTLE_MS;
   }
 
   #proofWrites({ nodes }: ClusterObjects, state: CrmState, view: CrmView): Write[] {

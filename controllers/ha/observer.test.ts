@@ -318,6 +318,16 @@ test("a report without the age of its answer counts as one of three seconds", ()
   assert.deepEqual([after(24, old), after(25, old)], [false, true]);
 });
 
+test("new timings restart the history, and leave an agent in doubt until it renews or is silent", () => {
+  const cut = new Watched().pass(20, both);
+  cut.observer.setTimings({ fenceDelay: 30_000, leaseDuration: 16_000, reportFreshness: 6_000 });
+  const after = (seconds, said) => [cut.pass(seconds, said).observed.agentInDoubt, cut.observer.historyMs(cut.now)];
+  assert.deepEqual(after(2, { n2: both.n2 }), [true, 1000]);
+  assert.deepEqual(after(5, { n2: both.n2 }), [undefined, 6000]);
+  const withoutLease = new Watched().pass(2, { n2: both.n2 }).observed;
+  assert.deepEqual([withoutLease.member, withoutLease.agentInDoubt], [true, undefined]);
+});
+
 describe("invalid timings", () => {
   test("void all fence proofs, even complete ones, and prevent new ones", () => {
     const cut = new Watched().pass(10, both).pass(40, { n2: { members: [2], qdeviceVotes: 1 } });

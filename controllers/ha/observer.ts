@@ -60,6 +60,7 @@ export class LeaseObserver {
   readonly runTimes = new RunTimes();
   #parameters: GateParameters | undefined;
   #own: OwnTimings = new Map();
+  #historyStart: Milliseconds | undefined;
   #observations: FenceObservations = {};
   /** The Lease history that can prove nodes off. Empty while `spec.quorumOverride` lets cut-off hosts keep running. */
   #gate: FenceObservations = {};
@@ -88,6 +89,7 @@ export class LeaseObserver {
     this.#own = own;
     if (isDeepStrictEqual(this.#parameters, parameters)) return;
     this.#parameters = parameters;
+    this.#historyStart = undefined;
     this.#observations = {};
     this.#gate = {};
   }
@@ -95,6 +97,7 @@ export class LeaseObserver {
   /** Records the cached Leases. Call it often: a long gap between calls restarts the wait before fencing a node. */
   observe(input: ObserverInput, now: Milliseconds): void {
     const parameters = this.#parameters;
+    this.#historyStart ??= now;
     for (const node of input.mayRunOverride ?? []) this.#overriddenUntil.set(node, now);
     if (parameters === undefined) return;
     const { nodes, samples } = samplesOf(input);
@@ -191,6 +194,11 @@ export class LeaseObserver {
     );
   }
 
+  /** For how long the Leases have been recorded. Until an agent renews its Lease, it is not known to run. */
+  historyMs(now: Milliseconds): number {
+    return now - (this.#historyStart ?? now);
+  }
+
   membership(now: Milliseconds): MembershipView {
     if (this.#parameters === undefined) return NOBODY;
     return currentMembership(this.#observations, now, this.#parameters);
@@ -234,11 +242,12 @@ export class LeaseObserver {
         const { question: _question, ...fence } = this.#fence(node, input, this.#gate, now, isMember);
         const abandoned = !input.quorumOverride && this.#abandoned(name, input.leases, now);
         const spoke = spokeAt.get(name);
+        const isInDoubt = spoke === undefined && Object.hasOwn(this.#observations, name) && !this.#isSilent(name, now);
         const fenceTime = input.mayRunOverride?.includes(name) ? undefined : this.#parametersOf(name)?.fenceDelay;
         const observed = {
           member: isMember,
           ...(isMember && !confirmed.has(name) && { memberInDoubt: true }),
-          ...(isMember && spoke === undefined && !this.#isSilent(name, now) && { agentInDoubt: true }),
+          ...(isMember && isInDoubt && { agentInDoubt: true }),
           // An agent that reports an etcd restore reacquires its released Lease only after the CRM has settled that.
           agentAlive: alive.has(name) || (isMember && this.#reportedReturns.has(name)),
           ...(this.#reportedReturns.has(name) && { reportsRestore: true }),
