@@ -5,10 +5,11 @@ import { SECRETS } from "../lib/kube/index.ts";
 import { parseScenario } from "./scenario.ts";
 import { World } from "./world.ts";
 
-test("a reinstalled release recovers the corosync key from the hosts", async () => {
-  const setup = { nodes: { n1: { power: true, network: true } }, services: {} };
-  const steps = [[{ op: "release.reinstall", seconds: 1 }]];
-  const world = await World.make(parseScenario({ setup, steps, step_times: [10], end_time: 45 }));
+test("a reinstalled release recovers the corosync key from the hosts, even without quorum", async () => {
+  const node = { power: true, network: true };
+  const setup = { nodes: { n1: node, n2: node }, services: {} };
+  const steps = [[{ op: "node.power", node: "n2", on: false }], [{ op: "release.reinstall", seconds: 1 }]];
+  const world = await World.make(parseScenario({ setup, steps, step_times: [5, 10], end_time: 45 }));
   const keys = () => world.api.all(SECRETS).find(({ metadata }) => metadata.name === COROSYNC_KEYS)?.data;
   const seen = [];
   for (const ms of [9_000, 10_500]) world.time.at(ms, () => seen.push(keys()));

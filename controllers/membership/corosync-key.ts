@@ -125,11 +125,13 @@ function differs({ published, members }: KeyInput, fingerprint: string): boolean
 
 /** Recovers a lost corosync key from the hosts. Called only when the Secret has no key, so it never overwrites one. */
 function takeFromMembers(input: KeyInput, facts: Partial<KeyFacts>, keys: Keys): KeyDecision {
-  const { namespace, members } = input;
+  const { namespace, members, published } = input;
   const recipient = input.recipient ?? facts.recipient;
   if (recipient === undefined) return { needs: ["recipient"] };
   if (facts.opened === undefined) return { needs: ["opened"] };
-  const key = members && openedKey(members, facts.opened);
+  // Quorum may need a corosync.conf that hosts cannot load without the key, so the published fingerprint suffices.
+  const wanted = members ?? (published?.replaces === undefined ? published : undefined);
+  const key = wanted && openedKey(wanted, facts.opened);
   if (key === undefined) return { problem: keyMissing(input), recipient };
   return { work: write(input, keys, { [namespace]: key.toString("base64") }), isTaken: true };
 }
@@ -141,7 +143,7 @@ function write({ releaseNamespace }: KeyInput, keys: Keys, data: Record<string, 
 function keyMissing({ namespace, releaseNamespace, members }: KeyInput): QuorateError {
   const then =
     members === undefined
-      ? "it is taken from the members as soon as they are quorate, and the agents of more than half of them report the same key; bring them back, or restore it by hand (docs/reference/recovery.md)"
+      ? "it is taken from the hosts as soon as their agents return it; bring them back, or restore it by hand (docs/reference/recovery.md)"
       : "it is being taken from the members";
   return new QuorateError(
     "KeyMissing",

@@ -10,8 +10,6 @@ import type { Published } from "./rollout-types.ts";
 export interface KeyOfMembers {
   /** The SHA-256 of the corosync key, in hex. */
   readonly fingerprint: string;
-  /** Encrypted copies of the corosync key, sent by hosts. Any may be forged, so each must match `fingerprint`. */
-  readonly sealed: readonly string[];
 }
 
 export interface MembersInput {
@@ -33,18 +31,12 @@ export function keyOfMembers(input: MembersInput): KeyOfMembers | undefined {
   const { nodes, alive, published, clusterName } = input;
   const members = published === undefined ? nodes : membersOf(published, input);
   const answers = members.flatMap(({ metadata, status }) => {
-    const { running, keyFingerprint: fingerprint, sealedKey } = status?.corosync ?? {};
+    const { running, keyFingerprint: fingerprint } = status?.corosync ?? {};
     const isOurs = published !== undefined || nameIn(status?.found?.corosyncConf) === clusterName;
-    return running && isOurs && fingerprint !== undefined && alive.has(metadata.name)
-      ? [{ fingerprint, sealedKey }]
-      : [];
+    return running && isOurs && fingerprint !== undefined && alive.has(metadata.name) ? fingerprint : [];
   });
-  for (const fingerprint of new Set(answers.map((answer) => answer.fingerprint))) {
-    const same = answers.filter((answer) => answer.fingerprint === fingerprint);
-    if (same.length > members.length / 2)
-      return { fingerprint, sealed: same.flatMap(({ sealedKey }) => sealedKey ?? []) };
-  }
-  return undefined;
+  const fingerprint = answers.find((one) => answers.filter((other) => other === one).length > members.length / 2);
+  return fingerprint === undefined ? undefined : { fingerprint };
 }
 
 /** Maps each encrypted corosync key that a host sent to its plaintext, or to undefined if decryption failed. */
@@ -60,11 +52,9 @@ export async function openKeys(
   );
 }
 
-/** The decrypted corosync key with the fingerprint that most members report; undefined until a host has sent it. */
-export function openedKey(members: KeyOfMembers, opened: OpenedKeys): Buffer | undefined {
-  return members.sealed
-    .map((text) => opened.get(text))
-    .find((key) => key !== undefined && fingerprintOf(key) === members.fingerprint);
+/** The decrypted corosync key with this fingerprint; undefined until a host has sent it. Others may be forged. */
+export function openedKey({ fingerprint }: KeyOfMembers, opened: OpenedKeys): Buffer | undefined {
+  return opened.values().find((key) => key !== undefined && fingerprintOf(key) === fingerprint);
 }
 
 /** The nodes of the quorate membership; empty unless a majority reports quorum. */
