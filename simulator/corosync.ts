@@ -194,15 +194,16 @@ export class Corosync {
 
   /** Forms a host's ring. @param force assigns a new ring id even to the same members, as after a lost token */
   #form(name: string, force = false): void {
-    const daemon = this.#daemons.get(name);
-    if (daemon?.loaded === undefined || daemon.frozen) return;
+    const { loaded, frozen, membership } = this.#daemon(name);
+    if (loaded === undefined || frozen) return;
     const members = this.#reached(name);
-    // The members may have loaded different corosync.conf versions. Quorum then depends on the highest vote total.
-    const configs = members.flatMap((other) => this.#daemons.get(other)?.loaded ?? []);
-    const qdeviceVotes = this.#qdeviceFavours(members) ? (daemon.loaded.config.qdevice?.votes ?? 0) : 0;
-    const expected = daemon.loaded.config.expectedVotes ?? Math.max(...configs.map(totalVotes));
-    const quorate = (votesOf(daemon.loaded, members) + qdeviceVotes) * 2 > expected;
-    const { ringId } = daemon.membership;
+    // The members may have loaded different files. Each casts the votes that its own gives it, of the highest total.
+    const own = members.map((other) => [other, this.loaded(other) ?? loaded] as const);
+    const votes = own.reduce((sum, [other, file]) => sum + votesOf(file, [other]), 0);
+    const qdeviceVotes = this.#qdeviceFavours(members) ? (loaded.config.qdevice?.votes ?? 0) : 0;
+    const expected = loaded.config.expectedVotes ?? Math.max(...own.map(([, file]) => totalVotes(file)));
+    const quorate = (votes + qdeviceVotes) * 2 > expected;
+    const { ringId } = membership;
     const isFormed = members.every((other) => {
       const known = this.membership(other);
       const same = known.ringId === ringId && known.quorate === quorate && known.qdeviceVotes === qdeviceVotes;
