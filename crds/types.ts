@@ -1740,7 +1740,7 @@ export interface CorosyncStatus {
    */
   qdeviceMessage?: string;
   /**
-   * The host's corosync.conf, while it is newer than the published one, as after an etcd restore. Empty if Quorate did
+   * The host's corosync.conf, while the published one cannot replace it, as after an etcd restore. Empty if Quorate did
    * not write it for this cluster.
    */
   newerConf?: string;

@@ -24,8 +24,8 @@ interface Sources {
 export function recover(published: Published | undefined, desired: Desired, observed: Observed): Decision | undefined {
   // A Cluster that has never published takes over running hosts only by adoption, which needs consent.
   const names = published?.admitted ?? (observed.wasPublished ? [...observed.nodes.keys()] : []);
+  if (!names.some((name) => isAhead(published, observed, name))) return undefined;
   const newest = newestVersion(observed, names);
-  if (newest <= (published?.version ?? 0)) return undefined;
   const reason = `nodes run version ${newest}, and the published configuration is ${published ? "older" : "lost"}`;
   const config = choose({ published, desired, observed }, names);
   if ("step" in config) return { ...config, reason: `${reason}; ${config.reason}` };
@@ -47,12 +47,20 @@ export function newestVersion(observed: Observed, names: readonly string[]): num
   return Math.max(0, ...names.map((name) => observed.nodes.get(name)?.version ?? 0));
 }
 
+/** Whether the host refuses the published file as not newer. After a restore, one version can have two files. */
+function isAhead(published: Published | undefined, { nodes }: Observed, name: string): boolean {
+  const { version = 0, config, loadProblem } = nodes.get(name) ?? {};
+  if (version !== published?.version) return version > (published?.version ?? 0);
+  // A host that has just loaded the published file may still report its former one.
+  return loadProblem?.version === version && typeof config === "object" && !isSameFile(config, published.config);
+}
+
 /** The newest confirmed corosync.conf of these hosts, or what to wait for. */
 function choose(sources: Sources, names: readonly string[]): CorosyncConfig | Step {
   const { published, desired, observed } = sources;
   const usable = names.filter((name) => observed.nodes.get(name)?.config !== "Foreign");
+  if (!usable.some((name) => isAhead(published, observed, name))) return published?.config ?? declared(sources);
   const latest = newestVersion(observed, usable);
-  if (latest <= (published?.version ?? 0)) return published?.config ?? declared(sources);
   const ahead = usable.filter((name) => observed.nodes.get(name)?.version === latest);
   const files = ahead.flatMap((name) => fileOf(sources, name) ?? []);
   const chosen =
@@ -84,7 +92,7 @@ function choose(sources: Sources, names: readonly string[]): CorosyncConfig | St
 function fileOf({ published, observed }: Sources, name: string): CorosyncConfig | undefined {
   const { config, version = 0 } = observed.nodes.get(name) ?? {};
   if (config === "Foreign") return undefined;
-  return version === published?.version ? published.config : config;
+  return version === published?.version && !isAhead(published, observed, name) ? published.config : config;
 }
 
 function runs(sources: Sources, name: string, file: CorosyncConfig): boolean {

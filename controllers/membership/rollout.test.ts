@@ -683,6 +683,19 @@ describe("one host reports a newer corosync.conf", () => {
     assert.equal(decide({}, LOAD_DEADLINE_MS), "10: n1,n2,n3");
     assert.equal(decide({ alive: false }, LOAD_DEADLINE_MS), "WaitForAgents");
   });
+  test("another file of the published version is replaced, even without quorum", () => {
+    const world = new World(2);
+    world.settle();
+    const { version, config } = world.published;
+    const decide = (config) => {
+      const seen = world.observe();
+      const nodes = new Map(seen.nodes).set("n2", { ...seen.nodes.get("n2"), config, loadProblem: { version } });
+      return decideRollout(world.published, world.desired, { ...seen, nodes, membership: undefined }).publish;
+    };
+    const replaced = decide({ ...config, nodes: config.nodes.map((node, i) => ({ ...node, votes: 1 - i })) });
+    assert.deepEqual([replaced.version, replaced.config, decide(config)], [version + 1, config, undefined]);
+  });
+
   test("the objects confirm one that differs only in addresses that they name", () => {
     const stepWith = (edit) => {
       const world = new World(3);

@@ -62,14 +62,21 @@ function parsed(text: string): unknown {
   }
 }
 
-/** Reads the host's corosync.conf if it is newer than `published`. Empty unless Quorate wrote it for this cluster. */
+/**
+ * Reads the host's corosync.conf if it is newer than `published`, or is another file of that version, as an etcd restore
+ * can cause. Empty unless Quorate wrote it for this cluster.
+ */
 export async function readNewerConf(
   host: Host,
   published: Published | undefined,
   running: CorosyncStatus["running"],
+  lastLoad: ConfigLoad | undefined,
 ): Promise<string | undefined> {
-  if (published === undefined || (running?.configVersion ?? 0) <= published.version) return undefined;
+  if (published === undefined) return undefined;
+  const lead = (running?.configVersion ?? 0) - published.version;
+  if (lead < 0 || (lead === 0 && lastLoad?.outcome !== "Refused")) return undefined;
   const text = (await host.readFile(CONF_PATH))?.toString() ?? "";
+  if (lead === 0 && text === published.conf) return undefined;
   const [here, wanted] = [text, published.conf].map((each) => {
     const conf = classifyConf(each);
     return conf.kind === "Own" ? conf.summary?.clusterName : undefined;

@@ -73,7 +73,7 @@ export class Membership {
       caches.cluster()?.status?.conditions?.find((each) => each.type === "QuorumOverridden")?.status === "True";
     const published = config === undefined ? undefined : readPublished(config, node, override);
     const running = corosync.status?.running;
-    this.#newerConf = await readNewerConf(host, published, running);
+    this.#newerConf = await readNewerConf(host, published, running, this.#lastLoad);
     // This host's corosync.conf is newer than the published one, as after an etcd restore. While the host has quorum,
     // ignore the outdated objects: they could make it leave a cluster that needs its vote.
     if (this.#newerConf && quorum.state === "Running" && quorum.quorate) return;

@@ -882,7 +882,7 @@ spec:
                       type: string
                       maxLength: 65536
                       description: >-
-                        The host's corosync.conf, while it is newer than the published one, as after an etcd restore. Empty if Quorate did not write
+                        The host's corosync.conf, while the published one cannot replace it, as after an etcd restore. Empty if Quorate did not write
                         it for this cluster.
                     cleanupPending:
                       type: boolean
