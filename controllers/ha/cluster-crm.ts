@@ -61,7 +61,7 @@ export interface ClusterCrmOptions {
   readonly randomBytes?: (size: number) => Buffer;
 }
 
-/** How long a new leader observes Leases before it reports an agent as unresponsive. */
+/** How long Leases are observed, after an election or new timings, before an agent is reported as unresponsive. */
 const SETTLE_MS = 10_000;
 const STEPS_A_ROUND = 8;
 /** How many consecutive failures the CRM retries without delay. A write conflict or two is normal in a failover. */

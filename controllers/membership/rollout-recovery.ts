@@ -26,7 +26,7 @@ export function recover(published: Published | undefined, desired: Desired, obse
   const names = published?.admitted ?? (observed.wasPublished ? [...observed.nodes.keys()] : []);
   if (!names.some((name) => isAhead(published, observed, name))) return undefined;
   const newest = newestVersion(observed, names);
-  const reason = `nodes run version ${newest}, and the published configuration is ${published ? "older" : "lost"}`;
+  const reason = `nodes run version ${newest}, and the published configuration is ${published ? "not newer" : "lost"}`;
   const config = choose({ published, desired, observed }, names);
   if ("step" in config) return { ...config, reason: `${reason}; ${config.reason}` };
   // A host loads a corosync.conf only if its `config_version` is higher than the one that the host runs.
@@ -62,7 +62,9 @@ function choose(sources: Sources, names: readonly string[]): CorosyncConfig | St
   if (!usable.some((name) => isAhead(published, observed, name))) return published?.config ?? declared(sources);
   const latest = newestVersion(observed, usable);
   const ahead = usable.filter((name) => observed.nodes.get(name)?.version === latest);
-  const files = ahead.flatMap((name) => fileOf(sources, name) ?? []);
+  // If one version has two files, the quorum is likely to depend on the one that more hosts run.
+  const hostsWith = (file: CorosyncConfig) => ahead.filter((name) => runs(sources, name, file)).length;
+  const files = ahead.flatMap((name) => fileOf(sources, name) ?? []).sort((a, b) => hostsWith(b) - hostsWith(a));
   const chosen =
     files.find((file) => isConfirmed(sources, file)) ?? (desired.override && (files[0] ?? published?.config));
   if (chosen !== undefined) return chosen;

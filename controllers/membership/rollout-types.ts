@@ -117,8 +117,8 @@ export interface NodeObserved {
   /** The configuration version that the node's corosync runs; 0 when unknown. */
   readonly version: number;
   /**
-   * The corosync.conf that the node runs, which it reports while the ConfigMap is older or lost. `Foreign`: the file
-   * was edited, or belongs to another cluster.
+   * The corosync.conf that the node runs, which it reports while the ConfigMap is lost or not newer. `Foreign`:
+   * the file was edited, or belongs to another cluster.
    */
   readonly config?: CorosyncConfig | "Foreign";
   /** The SHA-256 of the host's /etc/corosync/authkey, as its agent reported it together with `keyRevision`. */

@@ -696,6 +696,17 @@ describe("one host reports a newer corosync.conf", () => {
     assert.deepEqual([replaced.version, replaced.config, decide(config)], [version + 1, config, undefined]);
   });
 
+  test("of two files of one version, that of most hosts is published", () => {
+    const world = new World(5);
+    world.settle();
+    const { version, config } = world.published;
+    const other = { ...config, nodes: config.nodes.map((node, i) => ({ ...node, votes: i === 2 ? 0 : 1 })) };
+    const seen = world.observe();
+    const nodes = new Map(seen.nodes);
+    for (const name of ["n1", "n2"]) nodes.set(name, { ...nodes.get(name), config: other, loadProblem: { version } });
+    assert.deepEqual(decideRollout(world.published, world.desired, { ...seen, nodes }).publish.config, config);
+  });
+
   test("the objects confirm one that differs only in addresses that they name", () => {
     const stepWith = (edit) => {
       const world = new World(3);

@@ -41,7 +41,7 @@ export class Membership {
     return this.#lastLoad;
   }
 
-  /** The host's corosync.conf, while it is newer than the published one. Empty if it is not this cluster's. */
+  /** The host's corosync.conf, while the published one cannot replace it. Empty if it is not this cluster's. */
   get newerConf(): string | undefined {
     return this.#newerConf;
   }
@@ -76,7 +76,8 @@ export class Membership {
     this.#newerConf = await readNewerConf(host, published, running, this.#lastLoad);
     // This host's corosync.conf is newer than the published one, as after an etcd restore. While the host has quorum,
     // ignore the outdated objects: they could make it leave a cluster that needs its vote.
-    if (this.#newerConf && quorum.state === "Running" && quorum.quorate) return;
+    const isNewer = this.#newerConf && running?.configVersion !== published?.version;
+    if (isNewer && quorum.state === "Running" && quorum.quorate) return;
     const leave = mustLeave(self, caches.cluster(), published?.admitted);
     if (leave && !this.#left) {
       await this.#prepareToLeave();
