@@ -405,6 +405,23 @@ describe("a guest that has moved since the backup of etcd", () => {
   }
 });
 
+it("replication resumes after a restore has erased a stopped guest's failover", async () => {
+  const want = (state) => ({ op: "service.want", service, state });
+  const steps = {
+    15: want("stopped"),
+    25: MOVED[20],
+    27: power(false, "node1"),
+    50: { op: "job.run", service, target: "node3" },
+    60: [restore, power(true, "node1")],
+    80: want("started"),
+  };
+  const jobs = { node2: { interval: 10 }, node3: { interval: 10 } };
+  const world = await worldOf({ guest: { jobs }, steps, until: 110 });
+  await world.run();
+  const reasons = world.api.all(REPLICATION_JOBS).map((job) => findCondition(job, "Ready").reason);
+  assert.deepEqual(reasons, ["Scheduled", "Scheduled"]);
+});
+
 describe("a Guest that was recreated after the backup of etcd", () => {
   const recreate = { op: "objects.reapply", kind: "Guest", name: service, seconds: 2, adopt_after: 5 };
 

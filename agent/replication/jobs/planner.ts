@@ -116,7 +116,8 @@ export function planVolume(
   }
 
   const newerOnSource = source.versions.filter(({ order }) => order > base.order);
-  const beyond = beyondBase(source, target, base);
+  const found = beyondBase(source, target, base);
+  const beyond = found === "Unknown" && repeatsFinalBase(target, base) ? "Keep" : found;
   if (beyond === "Unknown") {
     const own = newerOnSource.length > 0;
     return own
@@ -228,6 +229,16 @@ function beyondBase(source: VolumeState, target: VolumeState, base: Snapshot): B
   // the extra data come from a completed replication run, not an interrupted one.
   if (sent.some(({ job }) => job === target.replicaOf)) return "Unknown";
   return sent.length < newer.length || isWritten(target) ? "Keep" : "RollBack";
+}
+
+/**
+ * Whether the target's later snapshots only repeat a base that has all writes of its run. A stopped guest's new node
+ * takes them, and an etcd restore can then return the guest to its former node.
+ */
+function repeatsFinalBase(target: VolumeState, base: Snapshot): boolean {
+  const { stamp } = target.versions.find(({ id }) => id === base.id) ?? {};
+  const isSame = (one: Snapshot) => one.stamp?.final === true && one.stamp.run === stamp?.run;
+  return stamp?.final === true && after(target.versions, base).every(isSame) && !isWritten(target);
 }
 
 /** Whether a failover made the target's data from a synchronous copy, but the guest never ran with them. */
