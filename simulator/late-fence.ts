@@ -9,7 +9,6 @@ import {
   ARMED,
   CLUSTER_NODES,
   CLUSTERS,
-  COROSYNC_CONFIG,
   findCondition,
   GUESTS,
   HA_RESOURCES,
@@ -18,8 +17,7 @@ import {
   nodeLeaseName,
   parseNodeMembership,
 } from "../crds/index.ts";
-import { describeConf, readConf } from "../lib/corosync/conf/index.ts";
-import { CONFIG_MAPS, LEASES, type Lease, leaseEpoch, leaseHolder } from "../lib/kube/index.ts";
+import { LEASES, type Lease, leaseEpoch, leaseHolder } from "../lib/kube/index.ts";
 import type { MemoryApi } from "./api/memory-api.ts";
 import { CLUSTER, NAMESPACE } from "./cluster-objects.ts";
 import type { ControllersPod } from "./controllers-pod.ts";
@@ -30,6 +28,7 @@ import type { Details } from "./exemption-causes.ts";
 import { hasFailedReset } from "./failed-reset.ts";
 import type { Guests } from "./guests.ts";
 import type { SimulatedNode } from "./host/node.ts";
+import { GIVE_UP_MS, IsolationLimits } from "./isolation-limits.ts";
 import type { Judge } from "./judge.ts";
 import type { Scenario } from "./scenario.ts";
 import type { VirtualTime } from "./virtual-time.ts";
@@ -47,19 +46,6 @@ const REQUEST_MS = 10_000;
 
 /** Tolerance in milliseconds: the CRM's polling interval, and the maximum age of a reported corosync state. */
 const RESOLUTION = 1_000;
-
-/** The longest time for which an isolated host keeps its Lease to replicate its stopped guests' last writes. */
-const LAST_DIFFERENCE_MS = 60_000;
-/** The time allowed from an isolated host's last replication run until the CRM has taken its Lease. */
-const RELEASE_MS = 5_000;
-/** The time allowed from the new membership until an isolated host that reaches no target has released its Lease. */
-const GIVE_UP_MS = 8_000;
-
-/** How long a host without quorum tries to stop its guests before it lets its watchdog expire. */
-const UNSTOPPABLE_MS = 120_000;
-
-/** How much longer an isolated host keeps its guests while a temporary link may reconnect it. */
-const RECONNECT_MS = 20_000;
 
 export interface WatchedWorld {
   readonly scenario: Scenario;
@@ -108,7 +94,7 @@ export class LateFence {
   readonly #waits = new Map<string, Wait>();
   /** By host: since when it has held its Lease outside the corosync majority, in virtual milliseconds. */
   readonly #lostSince = new Map<string, number>();
-  #temporaryLinkAt = Number.NEGATIVE_INFINITY;
+  readonly #limits: IsolationLimits;
   #rings = "";
   #ringsSince = 0;
   /** By pod of the controllers: until when its watches or requests may be delayed. */
@@ -118,6 +104,7 @@ export class LateFence {
 
   constructor(world: WatchedWorld) {
     this.#world = world;
+    this.#limits = new IsolationLimits(world);
   }
 
   /**
@@ -143,7 +130,7 @@ export class LateFence {
     const timings = cluster?.status?.timings;
     const majority = this.#leaderLags() ? undefined : this.#majority();
     this.#noteRings();
-    if (this.#waits.size > 0) this.#noteTemporaryLink();
+    if (this.#waits.size > 0) this.#limits.noteTemporaryLink();
     const bySilence = timings?.recoveryBound?.milliseconds ?? 0;
     // The time that the CRM may take to fence a lost host if its only evidence is the other hosts' reports of their
     // corosync membership. Add a second each for the age of the first and the last report.
@@ -251,7 +238,12 @@ export class LateFence {
 
   /** Whether the host's agent runs, holds its Lease, and reaches the API server. */
   #speaks(host: SimulatedNode): boolean {
-    if (!host.power || host.isFrozen || !host.agentRuns || !host.link.isGood || host.goesDown) return false;
+    return !host.goesDown && this.#renews(host);
+  }
+
+  /** Like `#speaks`, but also during a shutdown. */
+  #renews(host: SimulatedNode): boolean {
+    if (!host.power || host.isFrozen || !host.agentRuns || !host.link.isGood) return false;
     const lease = this.#lease(host);
     return lease !== undefined && leaseHolder(lease) === `${host.name}/${host.bootId}`;
   }
@@ -327,50 +319,13 @@ export class LateFence {
     return this.#world.api.peek(LEASES, { namespace: NAMESPACE, name: nodeLeaseName(host.name) });
   }
 
-  #sendsLast(node: string, { since, bound }: Wait): boolean {
-    const { nodes, disks, time } = this.#world;
-    const host = nodes.get(node);
-    const isHeldUp = disks.transfers.heldUp(node, time.now - RELEASE_MS).length > 0;
-    return isHeldUp && host !== undefined && this.#speaks(host) && time.now < since + bound + LAST_DIFFERENCE_MS;
-  }
-
-  /**
-   * Whether an isolated host cannot stop a guest, and is still within the time allowed for its watchdog to reset it.
-   */
-  #awaitsReset(node: string, { since, bound }: Wait): boolean {
-    const { api, disks, guests, nodes, time } = this.#world;
-    const host = nodes.get(node);
-    const { config } = api.peek(CLUSTERS, { namespace: NAMESPACE, name: CLUSTER })?.status ?? {};
-    const due = since + bound + UNSTOPPABLE_MS + (config?.watchdogTimeoutSeconds ?? 0) * 1000;
-    const isStuck = [...guests.runningOn(node)].some(
-      (guest) => guests.hasFailedToStop(guest, node) || disks.isStuck(guest, node),
-    );
-    return isStuck && host !== undefined && this.#speaks(host) && time.now < due;
-  }
-
-  #noteTemporaryLink(): void {
-    const { api, time } = this.#world;
-    const { spec } = api.all(CLUSTERS)[0] ?? {};
-    const conf = api.peek(CONFIG_MAPS, { namespace: NAMESPACE, name: COROSYNC_CONFIG })?.data?.["corosync.conf"];
-    if (spec?.ha.isolation !== "GiveUp" || conf === undefined) return;
-    const declared = spec.links.map(({ number }, index) => number ?? index);
-    const { links } = describeConf(readConf(conf));
-    if (links.some(({ number }) => !declared.includes(number))) this.#temporaryLinkAt = time.now;
-  }
-
-  /** Whether a temporary link is published, and an isolated host is within the time allowed to rejoin over it. */
-  #mayReconnect(node: string, { since, bound }: Wait): boolean {
-    const { nodes, time } = this.#world;
-    const host = nodes.get(node);
-    const due = Math.min(since + bound + RECONNECT_MS, this.#temporaryLinkAt + GIVE_UP_MS);
-    return host !== undefined && this.#speaks(host) && time.now < due;
-  }
-
   #judge(node: string, wait: Wait): void {
     this.#compare();
     if (this.#waits.get(node) !== wait) return;
-    const isStopping = this.#sendsLast(node, wait) || this.#awaitsReset(node, wait) || this.#mayReconnect(node, wait);
-    if (isStopping) this.#world.time.after(RESOLUTION, () => this.#judge(node, wait));
+    const { nodes, time } = this.#world;
+    const [host, lateMs] = [nodes.get(node), time.now - wait.since - wait.bound];
+    const isStopping = host !== undefined && this.#renews(host) && this.#limits.allows(host, lateMs);
+    if (isStopping) time.after(RESOLUTION, () => this.#judge(node, wait));
     const [since, bound] = [wait.since / 1000, wait.bound / 1000];
     this.#report(node, { gone_since: since, bound_seconds: bound, due: since + bound, isStopping });
   }
