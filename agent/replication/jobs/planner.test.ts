@@ -44,6 +44,22 @@ const absent: VolumeState = { id, exists: false, versions: [] };
 const names = (refs: readonly { id: string }[]) => refs.map((snapshot) => snapshot.id);
 
 describe("how a volume gets to the target", () => {
+  test("snapshots that repeat a final base are no conflict, unless the disk was used since", () => {
+    const stamp = { run: 1, sequence: 5, dataTime: "", final: true };
+    const plan = (disk, later = {}) => {
+      const [base, repeated] = side("1", "3").versions;
+      const versions = [
+        { ...base, stamp },
+        { ...repeated, stamp, ...later },
+      ];
+      const { beyond, reason } = planVolume(side("1", "2"), { ...side(), versions, ...disk });
+      return beyond ?? reason;
+    };
+    assert.deepEqual([plan({ stamp }), plan({ replicaOf: job })], ["Keep", "Keep"]);
+    const used = [plan({}), plan({ stamp, writtenBytes: 1 }), plan({ stamp }, { writtenBytes: 1 })];
+    assert.deepEqual([...used, plan({ stamp }, { stamp: { ...stamp, run: 2 } })], Array(4).fill("Diverged"));
+  });
+
   const plans: [string, VolumeState, VolumeState, string][] = [
     ["nothing there yet: all of it", side("1"), absent, "full"],
     ["no snapshot on either side: all of it", side(), absent, "full"],

@@ -237,8 +237,11 @@ function beyondBase(source: VolumeState, target: VolumeState, base: Snapshot): B
  */
 function repeatsFinalBase(target: VolumeState, base: Snapshot): boolean {
   const { stamp } = target.versions.find(({ id }) => id === base.id) ?? {};
-  const isSame = (one: Snapshot) => one.stamp?.final === true && one.stamp.run === stamp?.run;
-  return stamp?.final === true && after(target.versions, base).every(isSame) && !isWritten(target);
+  const isSame = (one: Snapshot | VolumeState) =>
+    one.stamp?.final === true && one.stamp.run === stamp?.run && !one.writtenBytes;
+  // Btrfs reports no written bytes, so only its stamp shows that the guest has run on a disk.
+  const isUnused = target.replicaOf === undefined ? isSame(target) : !isWritten(target);
+  return stamp?.final === true && isUnused && after(target.versions, base).every(isSame);
 }
 
 /** Whether a failover made the target's data from a synchronous copy, but the guest never ran with them. */

@@ -182,8 +182,11 @@ async function describe(
   for (const vmid of new Set(volumes.map((volume) => volume.vmid)))
     await requireAllowed(options.mayList, "list", vmid, peer);
   const states = await inspectVolumes(volumes, (volume) => storageOf(volume, options), recent ? "Recent" : "Batched");
-  // The sender needs a disk's stamp only to recognize one that was made from a synchronous copy.
-  return states.map(({ id: _, stamp, ...state }) => ({ ...state, ...(stamp && isSealed(stamp) && { stamp }) }));
+  // The sender needs a disk's stamp only to recognize one that was made from a synchronous or final copy.
+  return states.map(({ id: _, stamp, ...state }) => ({
+    ...state,
+    ...(stamp && (isSealed(stamp) || stamp.final) && { stamp }),
+  }));
 }
 
 /** Resolves a volume in a request to its local vmid. @throws QuorateError GuestNotFound, InvalidName */
