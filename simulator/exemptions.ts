@@ -117,7 +117,7 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
   "isolated-stopping": {
     rules: /^late-fence/,
     because:
-      "the isolated host is within its time limit to reconnect, or to stop its guests and send their last writes",
+      "the isolated host is within its time limit to reconnect, to shut down, or to stop its guests and send their last writes",
     see: "concepts/fencing.md#isolated-hosts",
     applies: ({ details }) => details.isStopping === true,
   },

@@ -4,9 +4,11 @@ import { describeConf, readConf } from "../lib/corosync/conf/index.ts";
 import { CONFIG_MAPS } from "../lib/kube/index.ts";
 import type { MemoryApi } from "./api/memory-api.ts";
 import { CLUSTER, NAMESPACE } from "./cluster-objects.ts";
+import type { Corosync } from "./corosync.ts";
 import type { Disks } from "./disks/disks.ts";
 import type { Guests } from "./guests.ts";
 import type { SimulatedNode } from "./host/node.ts";
+import type { Recorder } from "./recorder.ts";
 import type { VirtualTime } from "./virtual-time.ts";
 
 /** The time allowed from the new membership until an isolated host that reaches no target has released its Lease. */
@@ -27,10 +29,15 @@ interface Parts {
   readonly api: MemoryApi;
   readonly disks: Disks;
   readonly guests: Guests;
+  readonly corosync: Corosync;
+  readonly recorder: Recorder;
+  readonly nodes: ReadonlyMap<string, SimulatedNode>;
 }
 
 export class IsolationLimits {
   readonly #world: Parts;
+  /** By host: the last sample at which it had quorum. */
+  readonly #quorateAt = new Map<string, number>();
   #temporaryLinkAt = Number.NEGATIVE_INFINITY;
 
   constructor(world: Parts) {
@@ -38,8 +45,9 @@ export class IsolationLimits {
   }
 
   /** Call it at each sample while a fence is due. */
-  noteTemporaryLink(): void {
-    const { api, time } = this.#world;
+  sample(): void {
+    const { api, corosync, nodes, time } = this.#world;
+    for (const name of nodes.keys()) if (corosync.membership(name).quorate) this.#quorateAt.set(name, time.now);
     const { spec } = api.all(CLUSTERS)[0] ?? {};
     const conf = api.peek(CONFIG_MAPS, { namespace: NAMESPACE, name: COROSYNC_CONFIG })?.data?.["corosync.conf"];
     if (spec?.ha.isolation !== "GiveUp" || conf === undefined) return;
@@ -50,8 +58,16 @@ export class IsolationLimits {
 
   /** Whether a host that renews its Lease may still do so, although its fence is `lateMs` overdue. */
   allows({ name, goesDown }: SimulatedNode, lateMs: number): boolean {
-    if (goesDown) return lateMs < SHUTDOWN_WAIT_MS;
+    if (goesDown) return this.#awaitsQuorum(name);
     return this.#sendsLast(name, lateMs) || this.#awaitsReset(name, lateMs) || this.#mayReconnect(lateMs);
+  }
+
+  /** Whether the host's shutdown would move or freeze its guests, and is within the time allowed to wait for that. */
+  #awaitsQuorum(node: string): boolean {
+    const { recorder, time } = this.#world;
+    const begun = recorder.events.findLast(({ kind, at }) => kind === "shutdown.plan" && at === node);
+    if (begun === undefined || begun.plan === "stop") return false;
+    return time.now < Math.max(begun.t * 1000, this.#quorateAt.get(node) ?? 0) + SHUTDOWN_WAIT_MS + RELEASE_MS;
   }
 
   #sendsLast(node: string, lateMs: number): boolean {

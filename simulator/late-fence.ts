@@ -30,6 +30,7 @@ import type { Guests } from "./guests.ts";
 import type { SimulatedNode } from "./host/node.ts";
 import { GIVE_UP_MS, IsolationLimits } from "./isolation-limits.ts";
 import type { Judge } from "./judge.ts";
+import type { Recorder } from "./recorder.ts";
 import type { Scenario } from "./scenario.ts";
 import type { VirtualTime } from "./virtual-time.ts";
 
@@ -55,6 +56,7 @@ export interface WatchedWorld {
   readonly disks: Disks;
   readonly guests: Guests;
   readonly judge: Judge;
+  readonly recorder: Recorder;
   readonly nodes: ReadonlyMap<string, SimulatedNode>;
   readonly pods: readonly ControllersPod[];
   /** The controllers' current leader. */
@@ -130,7 +132,7 @@ export class LateFence {
     const timings = cluster?.status?.timings;
     const majority = this.#leaderLags() ? undefined : this.#majority();
     this.#noteRings();
-    if (this.#waits.size > 0) this.#limits.noteTemporaryLink();
+    if (this.#waits.size > 0) this.#limits.sample();
     const bySilence = timings?.recoveryBound?.milliseconds ?? 0;
     // The time that the CRM may take to fence a lost host if its only evidence is the other hosts' reports of their
     // corosync membership. Add a second each for the age of the first and the last report.
