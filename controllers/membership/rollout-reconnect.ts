@@ -29,7 +29,7 @@ export function reconnect(published: Published, desired: Desired, observed: Obse
   };
 }
 
-/** Explains a lack of quorum, by a changed address if there is one. */
+/** Explains a lack of quorum, by a changed address or a missing ClusterNode if there is one. */
 export function waitForQuorum({ nodes }: CorosyncConfig, observed: Observed): Step {
   const [changed] = nodes.flatMap(({ name, addresses }) => {
     const present = observed.nodes.get(name)?.addresses;
@@ -37,7 +37,13 @@ export function waitForQuorum({ nodes }: CorosyncConfig, observed: Observed): St
     const missing = new Set(addresses.map(({ address }) => address));
     return `${name} does not have ${[...missing].join(" or ")}; if its address has changed, update spec.links (docs/how-to/addresses.md)`;
   });
-  return { step: "WaitForQuorum", reason: `only addresses change without quorum; ${changed ?? "bring nodes back"}` };
+  const [undeclared] = nodes.flatMap(({ name, votes }) =>
+    votes > 0 && !observed.nodes.has(name)
+      ? `the vote of node ${name} does not count; if its host runs, apply its ClusterNode`
+      : [],
+  );
+  const remedy = changed ?? undeclared ?? "bring nodes back";
+  return { step: "WaitForQuorum", reason: `only addresses change without quorum; ${remedy}` };
 }
 
 /**

@@ -500,6 +500,14 @@ describe("quorum", () => {
     world.desired = { ...world.desired, tokenMilliseconds: 5000 };
     assert.deepEqual([world.decide().step, world.published?.version], ["WaitForQuorum", 1]);
   });
+  test("a missing ClusterNode is named as the cause", () => {
+    const world = new World(2);
+    world.settle();
+    const seen = world.observe();
+    const nodes = new Map([...seen.nodes].slice(0, 1));
+    const { reason } = decideRollout(world.published, desired(1), { ...seen, nodes, membership: undefined });
+    assert.match(reason, /node n2 does not count; if its host runs, apply its ClusterNode/);
+  });
   test("an override changes only the expected votes, and is reverted", () => {
     const world = new World(3);
     world.settle();
