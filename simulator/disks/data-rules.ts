@@ -169,7 +169,6 @@ export class DataRules implements DiskObserver {
     const predatesPause = content !== undefined && this.#launchedUnpaused.get(name) === content;
     this.#launchedUnpaused.delete(name);
     const better = content !== newest && this.#newerHolder(guest, content, holders);
-    const wasDropped = content === newest?.previous && this.#world.disks.sync.droppedOn.get(newest) === node;
     this.#judge.check(
       "data.not-newest",
       name,
@@ -177,7 +176,8 @@ export class DataRules implements DiskObserver {
         ...shown,
         holder: better.node,
         has: numberOf(better.content),
-        isUnflushed: wasDropped && better.content === newest,
+        isUnflushed:
+          content === better.content?.previous && this.#world.disks.sync.droppedOn.get(better.content) === node,
       },
     );
     const isAccepted = resource?.metadata.annotations?.[DATA_LOSS_ANNOTATION] !== undefined;
