@@ -99,6 +99,7 @@ const snapshot = record({
   holds: number,
   newestOn: optional(list(text)),
   stamp: optional(stamp),
+  writtenBytes: optional(number),
 });
 const state = record({
   exists: boolean,
