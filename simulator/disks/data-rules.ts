@@ -168,7 +168,9 @@ export class DataRules implements DiskObserver {
     const { resource, pauses, holders = [] } = this.#launches.get(`${name}@${node}`) ?? {};
     const predatesPause = content !== undefined && this.#launchedUnpaused.get(name) === content;
     this.#launchedUnpaused.delete(name);
-    const better = content !== newest && this.#newerHolder(guest, content, holders);
+    const newer = content === newest ? [] : this.#newerHolders(guest, content, holders);
+    const better = newer.find((holder) => this.health.isKnown(holder.node, KNOWN_MS)) ?? newer[0];
+    const { droppedOn } = this.#world.disks.sync;
     this.#judge.check(
       "data.not-newest",
       name,
@@ -176,8 +178,7 @@ export class DataRules implements DiskObserver {
         ...shown,
         holder: better.node,
         has: numberOf(better.content),
-        isUnflushed:
-          content === better.content?.previous && this.#world.disks.sync.droppedOn.get(better.content) === node,
+        isUnflushed: newer.every(({ content: has }) => content === has?.previous && droppedOn.get(has) === node),
       },
     );
     const isAccepted = resource?.metadata.annotations?.[DATA_LOSS_ANNOTATION] !== undefined;
@@ -308,14 +309,13 @@ export class DataRules implements DiskObserver {
     return guest !== undefined && !this.#holders(guest).some((holder) => this.#mayUse(guest, holder));
   }
 
-  #newerHolder(guest: Writer, content: Content, atLaunch: readonly Holder[]): Holder | undefined {
+  #newerHolders(guest: Writer, content: Content, atLaunch: readonly Holder[]): Holder[] {
     // Partly restored disks are usable only by repeating the Restore, which the guest awaits only on its newest ones.
     const restoring = interruptedRestore(guest.name, this.#world)?.status?.nodeName;
     const isUsable = (holder: Holder) => holder.node !== restoring || holder.content === guest.newest;
     const holders = [...this.#holders(guest), ...atLaunch].filter(isUsable);
     const clones = holders.map(({ node }) => ({ node, content: this.#sync.clonedOn(guest, node) }));
-    const newer = [...holders, ...clones].filter((holder) => numberOf(holder.content) > numberOf(content));
-    return newer.find(({ node }) => this.health.isKnown(node, KNOWN_MS)) ?? newer[0];
+    return [...holders, ...clones].filter((holder) => numberOf(holder.content) > numberOf(content));
   }
 
   #guestWritten(before: Guest, after: Guest): void {

@@ -5,6 +5,7 @@ import {
   DISK_INVENTORIES,
   GUESTS,
   HA_RESOURCES,
+  hadMoves,
   RECOVERY_POINTS,
   REPLICATION_JOBS,
   REPLICATION_POLICIES,
@@ -99,10 +100,14 @@ function repair(world: Stage): void {
     const volumes = spec.volumes?.filter(({ name }) => !disks.writers.get(metadata.name)?.returned.has(name));
     if (volumes?.length !== spec.volumes?.length) change(world, GUESTS, metadata.name, { spec: { volumes } });
   }
-  // The retry after a full pool can take half an hour, so an administrator runs a job that holds up a storage move.
+  // The retry after a full pool can take half an hour, so an administrator runs a job that holds up a move or its cleanup.
   for (const { metadata, spec, status } of api.all(REPLICATION_JOBS)) {
     const owner = api.peek(GUESTS, { namespace: NAMESPACE, name: spec.guestName });
-    if (status?.lastRun?.reason === "NoSpace" && owner !== undefined && volumeMoves(owner).length > 0)
+    if (
+      status?.lastRun?.reason === "NoSpace" &&
+      owner !== undefined &&
+      (hadMoves(owner) || volumeMoves(owner).length > 0)
+    )
       change(world, REPLICATION_JOBS, metadata.name, { spec: { runNow: `${world.time.now}` } });
   }
 }

@@ -127,14 +127,10 @@ export function leftOfMoves(world: Stage, lacksData: (guest: string) => boolean)
  * the former storage may stay if its host has no other disk for the volume, or only an older copy that no
  * ReplicationJob updates. A copy or a former host's disk may stay at the destination of a move that is still requested.
  */
-function strays({ api, clock, disks, nodes }: Stage, { volumes }: Writer, guest: Guest): Leak[] {
+function strays({ api, disks, nodes }: Stage, { volumes }: Writer, guest: Guest): Leak[] {
   const ids = volumes.filter(({ volume }) => volumesOf(guest).some(({ name }) => name === volume));
   const jobs = api.all(REPLICATION_JOBS).filter((job) => job.spec.guestName === guest.metadata.name);
-  // The retry after a full pool can take half an hour.
-  const active = jobs.filter(
-    ({ status }) => status?.lastRun?.reason !== "NoSpace" || !(Date.parse(status.nextSyncTime ?? "") > clock.wallMs()),
-  );
-  const updated = [guest.status?.nodeName, ...active.map(({ status }) => status?.targetNodeName)];
+  const updated = [guest.status?.nodeName, ...jobs.map(({ status }) => status?.targetNodeName)];
   return disks.pools.flatMap((pool) =>
     ids.flatMap((id) => {
       const [stray, valid] = [pool.find(id), disks.at(pool.node).find(id)];
