@@ -6,7 +6,7 @@ import { QuorateError } from "../../lib/errors.ts";
 import { type KubeApi, remove, SECRETS, type Secret } from "../../lib/kube/index.ts";
 import { isMoved, type Keys, readKeys, writeKeys } from "../keys/index.ts";
 import type { CacheSnapshot, Controller, Work } from "../runtime/index.ts";
-import { type KeyOfMembers, type OpenedKeys, openedKey, openKeys } from "./key-of-members.ts";
+import { type OpenedKeys, openedKey, openKeys } from "./key-of-members.ts";
 import type { PublishedKey } from "./rollout-types.ts";
 
 /** The legacy Secret with the corosync key, in the cluster's namespace. The key is moved to the release namespace. */
@@ -50,7 +50,8 @@ export interface KeyInput {
   readonly isLoaded: boolean;
   /** `spec.crypto.keyGeneration` differs from the current key's generation, so a rotation is requested. */
   readonly isRotated: boolean;
-  readonly members: KeyOfMembers | undefined;
+  /** The fingerprint of the key that most corosync members use. */
+  readonly keyInUse: string | undefined;
   /** The key pair, from an earlier reconcile, to which hosts encrypt their copies of a lost corosync key. */
   readonly recipient: Recipient | undefined;
 }
@@ -119,19 +120,19 @@ function rotate(input: KeyInput, facts: Partial<KeyFacts>, keys: Keys, kept: str
 }
 
 /** Whether `fingerprint` is not that of the key in use, as reported by the hosts or else stored with corosync.conf. */
-function differs({ published, members }: KeyInput, fingerprint: string): boolean {
-  return published !== undefined && (members ?? published).fingerprint !== fingerprint;
+function differs({ published, keyInUse }: KeyInput, fingerprint: string): boolean {
+  return published !== undefined && (keyInUse ?? published.fingerprint) !== fingerprint;
 }
 
 /** Recovers a lost corosync key from the hosts. Called only when the Secret has no key, so it never overwrites one. */
 function takeFromMembers(input: KeyInput, facts: Partial<KeyFacts>, keys: Keys): KeyDecision {
-  const { namespace, members, published } = input;
+  const { namespace, keyInUse, published } = input;
   const recipient = input.recipient ?? facts.recipient;
   if (recipient === undefined) return { needs: ["recipient"] };
   if (facts.opened === undefined) return { needs: ["opened"] };
   // Quorum may need a corosync.conf that hosts cannot load without the key, so the published fingerprint suffices.
-  const wanted = members ?? (published?.replaces === undefined ? published : undefined);
-  const key = wanted && openedKey(wanted, facts.opened);
+  const wanted = keyInUse ?? (published?.replaces === undefined ? published?.fingerprint : undefined);
+  const key = wanted === undefined ? undefined : openedKey(wanted, facts.opened);
   if (key === undefined) return { problem: keyMissing(input), recipient };
   return { work: write(input, keys, { [namespace]: key.toString("base64") }), isTaken: true };
 }
@@ -140,9 +141,9 @@ function write({ releaseNamespace }: KeyInput, keys: Keys, data: Record<string, 
   return writeKeys({ namespace: releaseNamespace, name: COROSYNC_KEYS }, keys, data, MANAGERS.membership);
 }
 
-function keyMissing({ namespace, releaseNamespace, members }: KeyInput): QuorateError {
+function keyMissing({ namespace, releaseNamespace, keyInUse }: KeyInput): QuorateError {
   const then =
-    members === undefined
+    keyInUse === undefined
       ? "it is taken from the hosts as soon as their agents return it; bring them back, or restore it by hand (docs/reference/recovery.md)"
       : "it is being taken from the members";
   return new QuorateError(

@@ -28,7 +28,7 @@ const ask = (changes: Partial<MembersInput>) =>
     published,
     agreement: quorate(1, 2, 3),
     ...changes,
-  })?.fingerprint;
+  });
 
 describe("the key of the members", () => {
   test("is what more than half of the quorate ring has", () => {
@@ -69,7 +69,7 @@ describe("the key of the members", () => {
     const recipient = makeRecipient();
     const seal = (bytes: Buffer, namespace = "lab") => sealKey(bytes, namespace, recipient.publicKey);
     const opened = async (...sealed: string[]) =>
-      openedKey({ fingerprint: fingerprintOf(key) }, await openKeys(sealed, "lab", recipient));
+      openedKey(fingerprintOf(key), await openKeys(sealed, "lab", recipient));
     assert.deepEqual(await opened("nonsense", await seal(Buffer.alloc(256, 8)), await seal(key)), key);
     assert.equal(await opened(await seal(Buffer.alloc(256, 8)), await seal(key, "other")), undefined);
     assert.equal(await opened(), undefined);

@@ -7,11 +7,6 @@ import { parseCorosync } from "./parse-conf.ts";
 import type { Agreement } from "./reports.ts";
 import type { Published } from "./rollout-types.ts";
 
-export interface KeyOfMembers {
-  /** The SHA-256 of the corosync key, in hex. */
-  readonly fingerprint: string;
-}
-
 export interface MembersInput {
   readonly nodes: readonly ClusterNode[];
   /** Names of nodes whose agents renew their Leases. */
@@ -26,8 +21,9 @@ export interface MembersInput {
  * Identifies a lost corosync key by a majority vote of the corosync members, so that one host can neither inject nor
  * withhold a key. If the ConfigMap with corosync.conf is lost too, the members are unknown. The vote then needs a
  * majority of all ClusterNodes, and counts only hosts with the right `cluster_name`.
+ * @returns the key's fingerprint
  */
-export function keyOfMembers(input: MembersInput): KeyOfMembers | undefined {
+export function keyOfMembers(input: MembersInput): string | undefined {
   const { nodes, alive, published, clusterName } = input;
   const members = published === undefined ? nodes : membersOf(published, input);
   const answers = members.flatMap(({ metadata, status }) => {
@@ -35,8 +31,7 @@ export function keyOfMembers(input: MembersInput): KeyOfMembers | undefined {
     const isOurs = published !== undefined || nameIn(status?.found?.corosyncConf) === clusterName;
     return running && isOurs && fingerprint !== undefined && alive.has(metadata.name) ? fingerprint : [];
   });
-  const fingerprint = answers.find((one) => answers.filter((other) => other === one).length > members.length / 2);
-  return fingerprint === undefined ? undefined : { fingerprint };
+  return answers.find((one) => answers.filter((other) => other === one).length > members.length / 2);
 }
 
 /** Maps each encrypted corosync key that a host sent to its plaintext, or to undefined if decryption failed. */
@@ -53,7 +48,7 @@ export async function openKeys(
 }
 
 /** The decrypted corosync key with this fingerprint; undefined until a host has sent it. Others may be forged. */
-export function openedKey({ fingerprint }: KeyOfMembers, opened: OpenedKeys): Buffer | undefined {
+export function openedKey(fingerprint: string, opened: OpenedKeys): Buffer | undefined {
   return opened.values().find((key) => key !== undefined && fingerprintOf(key) === fingerprint);
 }
 

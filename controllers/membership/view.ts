@@ -162,7 +162,7 @@ function observeKey(
     published: wanted,
     isLoaded: isLoaded(published, snapshot),
     isRotated,
-    members: membersKey(snapshot, published, cluster?.spec.clusterName ?? cluster?.metadata.name ?? ""),
+    keyInUse: membersKey(snapshot, published, cluster?.spec.clusterName ?? cluster?.metadata.name ?? ""),
     recipient: memory.keyRecipient,
   };
   const key = decideKey(input, facts);
