@@ -137,9 +137,9 @@ class Run {
 
   async #update(maySetAside: boolean): Promise<ReplicationSuccess> {
     const copies = await this.#parts.target.describe(this.#request.volumes);
-    const begun =
-      (await unchangedBySharedCheck(this.#source(), copies)) ??
-      (await this.#snapshotMutex.take(() => this.#begin(copies, maySetAside)));
+    const idle = await unchangedBySharedCheck(this.#source(), copies);
+    if (idle !== undefined) await this.#requireOwn(idle.disks);
+    const begun = idle ?? (await this.#snapshotMutex.take(() => this.#begin(copies, maySetAside)));
     if (begun.kind === "Unchanged") return this.#confirm(begun, copies);
     if (begun.kind === "Prepared") return this.#send(begun);
     await this.#setAside(begun);
@@ -240,7 +240,6 @@ class Run {
   }
 
   async #confirm({ disks, current, stamp }: Unchanged, copies: readonly VolumeState[]): Promise<ReplicationSuccess> {
-    await this.#requireOwn(disks);
     const { job, target } = this.#request;
     const warn = (message: string) => this.#log.add(message);
     await this.#snapshotMutex.take(() => rememberIdleStamp(this.#parts.host, jobVmid(job), stamp, warn));
