@@ -7,6 +7,7 @@ import {
   isErased,
   isInFuture,
   type MirroredDefinition,
+  type Promotion,
   volumeUidOf,
   whyNotStartable,
 } from "../../crds/index.ts";
@@ -17,6 +18,7 @@ import { definitionOrWhy } from "./promoted-definition.ts";
 import {
   guestOf,
   hasFailedStop,
+  heldOf,
   isConnected,
   isConverting,
   isDisarmed,
@@ -103,6 +105,15 @@ export function awaitsNewerDisks(site: Site, record: GuestMirror): Obstacle | un
   if (node === undefined) return undefined;
   const message = `it may have run on ${node} since the promotion that this site's objects have lost. Bring that node back, or accept older data: delete any open Promotion, and promote unplanned here`;
   return { reason: "NodeLost", message };
+}
+
+/** Applies an unplanned Promotion's limit to the disks of a recovered GuestMirror, by their last known write. */
+export function tooOldDisks(site: Site, record: GuestMirror, { metadata, spec }: Promotion): Obstacle | undefined {
+  const held = heldOf(record);
+  const disk = mirroredDisks(site, record).find(({ nodeName, role }) => nodeName === held?.name && role !== "Branch");
+  const dataTime = disk?.dataTime ?? held?.dataTime;
+  const askedMs = Date.parse(metadata.creationTimestamp ?? "");
+  return dataTime === undefined ? undefined : tooOld(dataTime, spec.acceptDataAgeSeconds ?? 0, askedMs, site.wallMs);
 }
 
 /** The node whose standby copy a promotion would use as the guest's disks; undefined if it is offline. */

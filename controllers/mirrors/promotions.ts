@@ -15,7 +15,7 @@ import { create, rfc3339 } from "../../lib/kube/index.ts";
 import { counted, listed } from "../counted.ts";
 import { tieProblem } from "./conditions.ts";
 import { inStartOrder, turnsOf } from "./order.ts";
-import { awaitsNewerDisks, preflight, whyNoHandover, whyNotDemoted } from "./preflight.ts";
+import { awaitsNewerDisks, preflight, tooOldDisks, whyNoHandover, whyNotDemoted } from "./preflight.ts";
 import { type Case, failed, now, PATIENCE_MS, type Progress } from "./progress.ts";
 import { definitionOrWhy } from "./promoted-definition.ts";
 import { jobWrites } from "./protection.ts";
@@ -201,10 +201,12 @@ function prepare({ site, promotion, record, entry: was, turn }: Case): Progress 
       promotionRequest: acceptedAge === undefined ? {} : { oldestData: createdMs - acceptedAge * 1000 },
     };
   }
-  const newer = type === "Planned" ? awaitsNewerDisks(site, record) : undefined;
-  if (newer !== undefined) return { entry: now(entry, "Preparing", newer.reason, newer.message) };
+  const newer = awaitsNewerDisks(site, record);
+  if (newer !== undefined && type === "Planned") return { entry: now(entry, "Preparing", newer.reason, newer.message) };
   if (held?.role !== "Primary" || held.epoch !== epoch)
     return { entry: now(entry, "Preparing", held?.reason ?? "Preparing", held?.message ?? "its disks are made ready") };
+  const old = newer && tooOldDisks(site, record, promotion);
+  if (old !== undefined) return { entry: failed(entry, old.reason, old.message) };
   const lacking = definition.volumes.map(({ name }) => name).filter((name) => !held.volumeNames?.includes(name));
   if (lacking.length > 0)
     return {

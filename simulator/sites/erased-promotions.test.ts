@@ -8,6 +8,7 @@ import {
   MIGRATIONS,
   MIRRORS,
   PROMOTIONS,
+  REPLICATION_JOBS,
   WITHOUT_PEER_ANNOTATION,
 } from "../../crds/index.ts";
 import { confirmOff, edit, keyOf, manifestsOf, outcomeOf } from "./admin.ts";
@@ -88,6 +89,65 @@ it("a host that missed the promotion does not clear the peer, alone or beside a 
   await settleWithout(sites, sites.starts.at(-1).node);
   await sites.run(40);
   assert.deepEqual([sites.runsAt, a.record(GUEST)?.status?.peer?.epoch], ["", 2]);
+});
+
+/** Backs up the etcd of b between its taking the primary role and the guest's start. */
+async function promoteWithPause(sites: TwoSites) {
+  const { b } = sites;
+  const first = sites.promote(b);
+  sites.onPhase = (_, phase) => phase === "Promoting" && void b.admin.delete(PROMOTIONS, first().metadata);
+  await sites.until("the role", () => b.record(GUEST)?.status?.phase === "Promoting");
+  sites.onPhase = () => undefined;
+  await sites.run(20);
+  const restore = b.api.backup();
+  assert.equal(await outcomeOf(sites, sites.promote(b)), "Completed");
+  return restore;
+}
+
+it("a host that missed the guest's start does not return the primary role as unused", async () => {
+  using sites = await TwoSites.mirrored({ hosts: 3 });
+  const { a, b } = sites;
+  b.powerOff(b.nodes.slice(2));
+  await sites.run(70);
+  const restore = await promoteWithPause(sites);
+  sites.link.isUp = false;
+  await sites.run(10);
+  b.powerOff();
+  restore();
+  b.powerOn();
+  b.powerOff(b.nodes.slice(0, 2));
+  sites.link.isUp = true;
+  const failback = sites.promote(a);
+  await sites.run(40);
+  b.powerOn(b.nodes.slice(0, 2));
+  assert.equal(await outcomeOf(sites, failback), "PeerNotReady");
+  await sites.run(30);
+  assert.equal(await outcomeOf(sites, sites.promote(b)), "Completed");
+  assert.deepEqual([sites.runsAt, sites.starts.at(-1)?.hasAll, sites.violations], ["b", true, []]);
+});
+
+it("a repeated promotion needs consent to the age of the copy that a later run left", async () => {
+  using sites = await TwoSites.mirrored({ hosts: 3 });
+  const { b } = sites;
+  const restore = await promoteWithPause(sites);
+  const job = { guestName: GUEST, targetNodeName: "b3", schedule: "*/15" };
+  await b.admin.create(REPLICATION_JOBS, { metadata: keyOf("job"), spec: job });
+  await sites.run(10);
+  const spec = { guestName: GUEST, targetNodeName: "b3", mode: "Relocate", ttlSecondsAfterFinished: 3600 } as const;
+  await b.admin.create(MIGRATIONS, { metadata: keyOf("move"), spec });
+  await sites.until("the move", () => sites.starts.at(-1)?.node === "b3");
+  await sites.run(10);
+  await edit(b, REPLICATION_JOBS, "job", { spec: { runNow: "1" } });
+  await sites.run(10);
+  b.powerOff();
+  restore();
+  b.powerOn();
+  b.powerOff(b.nodes.slice(2));
+  await settleWithout(sites, "b3");
+  await sites.run(30);
+  assert.equal(await outcomeOf(sites, sites.promote(b, "Unplanned", 30)), "DataTooOld");
+  assert.equal(sites.runsAt, "");
+  assert.equal(await outcomeOf(sites, sites.promote(b, "Unplanned", 600)), "Completed");
 });
 
 it("a demotion stops the process of an erased Guest", async () => {
