@@ -542,7 +542,7 @@ spec:
                 peerAlive:
                   type: string
                   maxLength: 64
-                  description: The contactRequest after which an agent of the peer answered without a fresh statement. That site is not off.
+                  description: The contactRequest after which an agent of the peer answered, but gave no statement. That site is not off.
                 sent:
                   title: MirrorRun
                   type: object

@@ -257,8 +257,10 @@ export {
   type RunningGuests,
   reportLater,
   reportWithoutAge,
+  rulesOutRestore,
   STORE_WENT_BACK_ANNOTATION,
   silencesIn,
+  UNVERIFIED_ANNOTATION,
   VACATED_ANNOTATION,
 } from "./rules/node-lease.ts";
 export { placedSpec } from "./rules/placed-spec.ts";

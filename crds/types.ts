@@ -8286,7 +8286,7 @@ export interface GuestMirrorStatus {
    */
   peer?: PeerStatement;
   /**
-   * The contactRequest after which an agent of the peer answered without a fresh statement. That site is not off.
+   * The contactRequest after which an agent of the peer answered, but gave no statement. That site is not off.
    */
   peerAlive?: string;
   /**

@@ -11,6 +11,7 @@ import {
   MANAGERS,
   nodeLeaseName,
   parseBeat,
+  rulesOutRestore,
   theCluster,
 } from "../../crds/index.ts";
 import { CONFIG_MAPS, ForbiddenError, InvalidError, type KubeApi, LEASES, type Lease } from "../../lib/kube/index.ts";
@@ -64,7 +65,8 @@ export function mirrorsController(client: Pick<KubeApi, "get" | "list" | "create
       leases: (lease, snapshot) => {
         const { annotations = {} } = lease?.metadata ?? {};
         const boot = parseBeat(annotations[BEAT_ANNOTATION])?.bootId;
-        return boot !== undefined && isUsed(snapshot) ? `${boot} ${annotations[GUESTS_ANNOTATION]}` : "";
+        if (boot === undefined || !isUsed(snapshot)) return "";
+        return `${boot} ${rulesOutRestore(annotations)} ${annotations[GUESTS_ANNOTATION]}`;
       },
     },
     gather: {
@@ -133,7 +135,7 @@ function planMirrors(
   return {
     work: planSite(seen, snapshot, found),
     memory: { ...kept, roots },
-    requeueAfterMs: isBusy ? BUSY_MS : RENEWED_MS,
+    requeueAfterMs: isBusy || site.isUnverified ? BUSY_MS : RENEWED_MS,
   };
 }
 
@@ -152,9 +154,9 @@ export function siteOf(
   const alive = [...agents].flatMap(([node, { liveness }]) => (liveness.state === "Alive" ? [node] : []));
   const beats = beatsIn(snapshot.leases);
   const boots = (leaseBeats: readonly LeaseBeat[]) => leaseBeats.map(({ bootId }) => bootId).sort();
-  const renewed = beats.filter((beat) =>
-    before.some(({ bootId, milliseconds }) => bootId === beat.bootId && milliseconds < beat.milliseconds),
-  );
+  const isRenewed = (beat: LeaseBeat) =>
+    before.some(({ bootId, milliseconds }) => bootId === beat.bootId && milliseconds < beat.milliseconds);
+  const verified = beatsIn(snapshot.leases.filter(({ metadata }) => rulesOutRestore(metadata.annotations)));
   const ofAlive = snapshot.leases.filter(({ metadata }) => alive.some((node) => nodeLeaseName(node) === metadata.name));
   return {
     ...snapshot,
@@ -166,7 +168,8 @@ export function siteOf(
     resources: new Map(snapshot.resources.map((resource) => [resource.metadata.name, resource])),
     boots: boots(beats),
     liveBoots: boots(beatsIn(ofAlive)),
-    overlap: { before: boots(before), renewed: boots(renewed) },
+    overlap: { before: boots(before), renewed: boots(beats.filter(isRenewed)) },
+    isUnverified: !verified.some(isRenewed),
     isLost: (node) => {
       const liveness = agents.get(node)?.liveness;
       return liveness?.state === "Silent" ? liveness.forSeconds >= 60 : liveness?.state !== "Alive";

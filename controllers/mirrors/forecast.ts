@@ -60,6 +60,7 @@ export function forecastPromotion(
     mirrors: [],
     boots: [],
     liveBoots: [],
+    isUnverified: false,
     overlap: { before: [], renewed: [] },
   };
   return inStartOrder(
@@ -91,7 +92,8 @@ function forecast(
   const obstacle =
     refusal ??
     (typeof start === "object" ? start : undefined) ??
-    (isPlanned ? (awayPeer(site, record) ?? awaitsNewerDisks(site, record)) : undefined) ??
+    (isPlanned ? awayPeer(site, record) : undefined) ??
+    awaitsNewerDisks(site, record, isPlanned ? undefined : { seconds: acceptDataAgeSeconds, askedMs: site.wallMs }) ??
     (isOld ? tooOld(dataTime, acceptDataAgeSeconds, site.wallMs, site.wallMs) : undefined);
   const guest = newGuest(record, definition);
   return {

@@ -7,7 +7,6 @@ import {
   isErased,
   isInFuture,
   type MirroredDefinition,
-  type Promotion,
   volumeUidOf,
   whyNotStartable,
 } from "../../crds/index.ts";
@@ -18,7 +17,6 @@ import { definitionOrWhy } from "./promoted-definition.ts";
 import {
   guestOf,
   hasFailedStop,
-  heldOf,
   isConnected,
   isConverting,
   isDisarmed,
@@ -92,28 +90,31 @@ export function whyNoHandover(record: GuestMirror): Obstacle | undefined {
     : undefined;
 }
 
-/** Names a node that may have newer disks than a recovered GuestMirror. A silent node's inventory may be old. */
-export function awaitsNewerDisks(site: Site, record: GuestMirror): Obstacle | undefined {
+/**
+ * Names a node that may have newer disks than a recovered GuestMirror. A silent node's inventory may be old.
+ * @param consent an unplanned Promotion's limit. It does not wait for a silent node, but may fail with DataTooOld
+ */
+export function awaitsNewerDisks(
+  site: Site,
+  record: GuestMirror,
+  consent?: { readonly seconds: number; readonly askedMs: number },
+): Obstacle | undefined {
   const { phase, epoch = 0, promotedDataTime, nodeNames: [holder] = [] } = record.status ?? {};
   if (phase !== "Promoting" || epoch <= 1 || promotedDataTime !== undefined) return undefined;
-  const newest = unrecordedPrimary(site, record, mirroredDisks(site, record));
+  const disks = mirroredDisks(site, record);
+  const newest = unrecordedPrimary(site, record, disks);
   // The inventory of a removed node stays until the garbage collector deletes it, or forever if it was orphaned.
   const silent = site.nodes
     .map(({ metadata }) => metadata.name)
     .find((name) => !site.alive.includes(name) && site.inventories.some(({ metadata }) => metadata.name === name));
   const node = newest?.mirrorEpoch === epoch && newest.nodeName !== holder ? newest.nodeName : silent;
   if (node === undefined) return undefined;
+  if (consent !== undefined && !site.alive.includes(node)) {
+    const { dataTime } = disks.find(({ nodeName, role }) => nodeName === holder && role !== "Branch") ?? {};
+    return dataTime === undefined ? undefined : tooOld(dataTime, consent.seconds, consent.askedMs, site.wallMs);
+  }
   const message = `it may have run on ${node} since the promotion that this site's objects have lost. Bring that node back, or accept older data: delete any open Promotion, and promote unplanned here`;
   return { reason: "NodeLost", message };
-}
-
-/** Applies an unplanned Promotion's limit to the disks of a recovered GuestMirror, by their last known write. */
-export function tooOldDisks(site: Site, record: GuestMirror, { metadata, spec }: Promotion): Obstacle | undefined {
-  const held = heldOf(record);
-  const disk = mirroredDisks(site, record).find(({ nodeName, role }) => nodeName === held?.name && role !== "Branch");
-  const dataTime = disk?.dataTime ?? held?.dataTime;
-  const askedMs = Date.parse(metadata.creationTimestamp ?? "");
-  return dataTime === undefined ? undefined : tooOld(dataTime, spec.acceptDataAgeSeconds ?? 0, askedMs, site.wallMs);
 }
 
 /** The node whose standby copy a promotion would use as the guest's disks; undefined if it is offline. */

@@ -15,12 +15,12 @@ import { create, rfc3339 } from "../../lib/kube/index.ts";
 import { counted, listed } from "../counted.ts";
 import { tieProblem } from "./conditions.ts";
 import { inStartOrder, turnsOf } from "./order.ts";
-import { awaitsNewerDisks, preflight, tooOldDisks, whyNoHandover, whyNotDemoted } from "./preflight.ts";
-import { type Case, failed, now, PATIENCE_MS, type Progress } from "./progress.ts";
+import { awaitsNewerDisks, preflight, whyNoHandover, whyNotDemoted } from "./preflight.ts";
+import { type Case, failed, now, PATIENCE_MS, type Progress, UNVERIFIED } from "./progress.ts";
 import { definitionOrWhy } from "./promoted-definition.ts";
 import { jobWrites } from "./protection.ts";
 import { isFresh } from "./record.ts";
-import { guestOf, hasLostCopy, heldOf, isConnected, peerOf, type Site } from "./site.ts";
+import { guestOf, hasLostCopy, heldOf, isConnected, mayBeRestored, peerOf, type Site } from "./site.ts";
 import { isTie } from "./step.ts";
 import { newGuest, preparation } from "./take-over.ts";
 import { promoteUnplanned } from "./unplanned.ts";
@@ -187,6 +187,7 @@ function prepare({ site, promotion, record, entry: was, turn }: Case): Progress 
   if (phase === "Active")
     return { entry: { ...now(was, "Starting", "Starting", "it is started"), startTime: rfc3339(site.wallMs) } };
   if (phase !== "Promoting") return { entry: failed(was, "PeerIsUp", "the peer has taken the guest meanwhile") };
+  if (mayBeRestored(site)) return { entry: now(was, "Preparing", ...UNVERIFIED) };
   const { type, acceptDataAgeSeconds: acceptedAge } = promotion.spec;
   // A promotion that repeats an erased one gets no data from the peer, whose latest definition may have more volumes.
   const definition = definitionOrWhy(site, record, type === "Planned" && record.status?.promotedDataTime !== undefined);
@@ -194,19 +195,17 @@ function prepare({ site, promotion, record, entry: was, turn }: Case): Progress 
     return { entry: failed(was, definition.reason, `${definition.message}. Then promote again`) };
   const held = heldOf(record);
   const entry = { ...was, ...(held?.dataTime && { dataTime: held.dataTime }) };
-  if (holder !== undefined && (site.isLost(holder) || hasLostCopy(held))) {
-    const createdMs = Date.parse(promotion.metadata.creationTimestamp ?? "");
+  const askedMs = Date.parse(promotion.metadata.creationTimestamp ?? "");
+  if (holder !== undefined && (site.isLost(holder) || hasLostCopy(held)))
     return {
       entry: now(entry, "Preparing", ...waitForLostCopy(site, record, holder, type)),
-      promotionRequest: acceptedAge === undefined ? {} : { oldestData: createdMs - acceptedAge * 1000 },
+      promotionRequest: acceptedAge === undefined ? {} : { oldestData: askedMs - acceptedAge * 1000 },
     };
-  }
-  const newer = awaitsNewerDisks(site, record);
-  if (newer !== undefined && type === "Planned") return { entry: now(entry, "Preparing", newer.reason, newer.message) };
+  const newer = awaitsNewerDisks(site, record, type === "Planned" ? undefined : { seconds: acceptedAge ?? 0, askedMs });
+  if (newer?.reason === "DataTooOld") return { entry: failed(entry, newer.reason, newer.message) };
+  if (newer !== undefined) return { entry: now(entry, "Preparing", newer.reason, newer.message) };
   if (held?.role !== "Primary" || held.epoch !== epoch)
     return { entry: now(entry, "Preparing", held?.reason ?? "Preparing", held?.message ?? "its disks are made ready") };
-  const old = newer && tooOldDisks(site, record, promotion);
-  if (old !== undefined) return { entry: failed(entry, old.reason, old.message) };
   const lacking = definition.volumes.map(({ name }) => name).filter((name) => !held.volumeNames?.includes(name));
   if (lacking.length > 0)
     return {

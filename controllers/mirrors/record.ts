@@ -26,8 +26,8 @@ import {
   isConverting,
   isCopyGone,
   isDisarmed,
-  isRestored,
   isStoppedEverywhere,
+  mayBeRestored,
   mirrorOf,
   type Site,
 } from "./site.ts";
@@ -87,7 +87,7 @@ export function contactRequest(site: Site, epoch: number, promotionRequest: Prom
 }
 
 export function isFresh(site: Site, { status }: GuestMirror, promotionRequest: PromotionRequest): boolean {
-  return !isRestored(site) && status?.peer?.answers === contactRequest(site, status?.epoch ?? 0, promotionRequest);
+  return !mayBeRestored(site) && status?.peer?.answers === contactRequest(site, status?.epoch ?? 0, promotionRequest);
 }
 
 /** The GuestMirror's next status, without conditions and the fields that agents own. */
@@ -213,7 +213,7 @@ function factsOf(
     isAtRest:
       leases !== undefined &&
       isGated &&
-      !isRestored(site) &&
+      !mayBeRestored(site) &&
       (isOfAnother || isStoppedEverywhere(site, metadata.name, leases)),
     hasGuest: guest !== undefined,
     runs: guest?.status?.state === "Running",
@@ -233,7 +233,7 @@ function factsOf(
     isAheadOfPeer: isAheadOfPeer(record),
     handover: mayStop ? sha256(JSON.stringify([storeMark(site.cluster), sent])).slice(0, 16) : undefined,
     isWithoutPeer:
-      guest !== undefined && !isRestored(site) && metadata.annotations?.[WITHOUT_PEER_ANNOTATION] === asked,
+      guest !== undefined && !mayBeRestored(site) && metadata.annotations?.[WITHOUT_PEER_ANNOTATION] === asked,
     isUnplannedApproved: promotionRequest.isUnplannedApproved === true,
     isPeerUp: promotionRequest.isPeerUp === true,
     isRequesting: promotionRequest.request !== undefined,

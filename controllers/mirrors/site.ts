@@ -50,6 +50,8 @@ export interface Site
    * `renewed` the subset whose hosts have renewed their Lease since.
    */
   readonly overlap: { readonly before: readonly string[]; readonly renewed: readonly string[] };
+  /** No host whose renewal this leader has seen rules out an etcd restore. The Cluster would report one too late. */
+  readonly isUnverified: boolean;
   readonly alive: readonly string[];
   /** Whether a node is fenced or removed, or has not renewed its Lease for a minute. */
   readonly isLost: (node: string) => boolean;
@@ -86,9 +88,9 @@ function isConfirmedOff({ nodes }: Site, lease: Lease): boolean {
   return leaseHolder(lease) === "" && hasOffConfirmation(node, lease);
 }
 
-/** Whether an etcd restore is still being reconciled, so that the objects cannot be trusted. */
-export function isRestored({ cluster }: Site): boolean {
-  return isSettlingRestore(cluster);
+/** Whether the objects may be from an etcd backup, so that no role may change irrevocably. */
+export function mayBeRestored({ cluster, isUnverified }: Site): boolean {
+  return isUnverified || isSettlingRestore(cluster);
 }
 
 export function guestOf({ guests }: Site, record: GuestMirror): Guest | undefined {

@@ -1,10 +1,10 @@
 /** Advances one guest of an unplanned Promotion until this site is its primary. Pure. */
 import type { PromotedGuest } from "../../crds/index.ts";
 import { tooOld } from "./preflight.ts";
-import { type Case, failed, now, PATIENCE_MS, type Progress } from "./progress.ts";
+import { type Case, failed, now, PATIENCE_MS, type Progress, UNVERIFIED } from "./progress.ts";
 import { definitionOrWhy } from "./promoted-definition.ts";
 import { contactRequest, isFresh, type PromotionRequest } from "./record.ts";
-import { heldOf, isConnected, isConverting, peerOf } from "./site.ts";
+import { heldOf, isConnected, isConverting, mayBeRestored, peerOf } from "./site.ts";
 
 /** An unplanned Promotion fails after this time if the peer's agents respond but report neither Primary nor Standby. */
 const ANSWER_MS = 20_000;
@@ -26,6 +26,10 @@ export function promoteUnplanned(asked: Case): Progress {
     return { entry: failed(entry, "PeerIsUp", "the peer was promoted meanwhile; promote as planned") };
   const isPeerUp = entry.reason === PEER_ANSWERS;
   const promotionRequest = { unplanned: metadata.uid ?? "", isPeerUp };
+  // Two reasons record that the peer has responded, so they must stay.
+  const keepsReason = isPeerUp || entry.reason === "PeerAlive";
+  if (mayBeRestored(site))
+    return { entry: keepsReason ? entry : now(entry, "Waiting", ...UNVERIFIED), promotionRequest };
   const hasAnswered = isFresh(site, record, promotionRequest);
   if (hasAnswered && role === "Standby" && peer?.role !== "Standby" && peer?.running === true) {
     const remedy = peer.role

@@ -48,6 +48,18 @@ export function parseVacated(annotations: Readonly<Record<string, string>> = {})
 /** When the agent detected an etcd restore, in RFC 3339. While this is set, the agent begins no operation. */
 export const STORE_WENT_BACK_ANNOTATION = "quorate.dev/store-went-back";
 
+/**
+ * Lease annotation of a host that has yet to rule out an etcd restore. Its value is that of `BEAT_ANNOTATION`, which
+ * limits it to one renewal.
+ */
+export const UNVERIFIED_ANNOTATION = "quorate.dev/unverified";
+
+/** Whether the host had ruled out an etcd restore at this renewal of its Lease. */
+export function rulesOutRestore(annotations: Readonly<Record<string, string>> = {}): boolean {
+  const isUnverified = annotations[UNVERIFIED_ANNOTATION] === annotations[BEAT_ANNOTATION];
+  return !isUnverified && !(STORE_WENT_BACK_ANNOTATION in annotations);
+}
+
 /** Name of the guest -> RFC 3339 time at which its process was started ("" when that is not known). */
 export type RunningGuests = ReadonlyMap<string, string>;
 

@@ -183,7 +183,7 @@ class Running {
   constructor(client: KubeClient, host: FakeHost, log: pino.Logger) {
     const clock = this.#clock;
     this.lease = new NodeLease({
-      ledger: { annotations: () => ({}), observeLease: () => false, setVerification: () => {} },
+      ledger: { annotations: () => ({}), observeLease: () => false, setVerification: () => {}, verification: {} },
       client,
       namespace,
       node: "n1",

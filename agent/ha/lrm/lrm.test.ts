@@ -118,7 +118,7 @@ async function live(seconds: number, at: (second: number) => Partial<LrmInputs>,
     log,
     bootOrder: new BootFile(parts.host ?? noHost),
     lease: new NodeLease({
-      ledger: { annotations: () => ({}), observeLease: () => false, setVerification: () => {} },
+      ledger: { annotations: () => ({}), observeLease: () => false, setVerification: () => {}, verification: {} },
       client: parts.server.api,
       namespace: "lab",
       node: "n1",

@@ -7,6 +7,7 @@ import {
   parseBeat,
   parseVacated,
   STORE_WENT_BACK_ANNOTATION,
+  UNVERIFIED_ANNOTATION,
   VACATED_ANNOTATION,
 } from "../../../crds/index.ts";
 import type { Clock } from "../../../lib/clock.ts";
@@ -52,7 +53,7 @@ export interface NodeLeaseOptions extends Pick<NodeContext, "node" | "namespace"
    */
   readonly renewalGoodMs: () => number;
   /** Saves the Lease's renewal count on disk. A Lease with a lower count reveals an etcd restore. */
-  readonly ledger: Pick<Ledger, "annotations" | "observeLease" | "setVerification">;
+  readonly ledger: Pick<Ledger, "annotations" | "observeLease" | "setVerification" | "verification">;
   /** Stores the last Lease write on the host, so that a restarted agent can detect a fence or an etcd restore. */
   readonly file: {
     read(bootId: string): Promise<LeaseHistory | undefined>;
@@ -288,14 +289,15 @@ export class NodeLease {
   }
 
   #annotationsFor(beat: Beat, staysVacated?: readonly string[]): Record<string, string> {
-    const { bootId, clock } = this.#options;
+    const { bootId, clock, ledger } = this.#options;
     const now = formatBeat({ bootId, milliseconds: clock.elapsedMs() });
     const annotations = beat.annotations();
     const vacated = annotations[GUESTS_ANNOTATION] === "{}" && (beat.vacated ?? staysVacated);
     return {
       ...annotations,
-      ...this.#options.ledger.annotations(),
+      ...ledger.annotations(),
       [BEAT_ANNOTATION]: now,
+      ...(ledger.verification.verifiedBootId !== bootId && { [UNVERIFIED_ANNOTATION]: now }),
       ...(vacated && { [VACATED_ANNOTATION]: [now, ...vacated].join(" ") }),
       ...(this.#wentBackSince === undefined ? {} : { [STORE_WENT_BACK_ANNOTATION]: this.#wentBackSince }),
     };

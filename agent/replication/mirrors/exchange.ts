@@ -121,13 +121,11 @@ export class Exchange {
       if (error instanceof ConflictError) again = true;
       else refusal ??= new QuorateError(classify(error), `guest "${name}": ${classify(error).message}`);
     };
-    let verdict: Promise<boolean> | undefined;
-    const isRestored = () => (verdict ??= this.#isRestored());
     for (const mirror of before) {
       const { metadata, spec } = mirror;
       // The peer's answer lacks this GuestMirror. Before recording that, ask the peer whether the guest runs there.
       if (!this.#lastReports.has(metadata.name) && !ended.includes(spec.id)) again = true;
-      else await this.#record(mirror, running.includes(spec.id), isRestored).catch(failed(metadata.name));
+      else await this.#record(mirror, running.includes(spec.id)).catch(failed(metadata.name));
     }
     // A new GuestMirror looks for existing disks in the DiskInventories, which are outdated after an etcd restore.
     let remaining = this.#parts.mayBeRestored() ? 0 : MOST_GUESTS - before.length;
@@ -161,7 +159,7 @@ export class Exchange {
     return isBehind || mayBeRestored() || isSettlingRestore(caches.cluster());
   }
 
-  async #record(mirror: GuestMirror, runsWithoutRecord: boolean, isRestored: () => Promise<boolean>): Promise<void> {
+  async #record(mirror: GuestMirror, runsWithoutRecord: boolean): Promise<void> {
     const { client, clock, node } = this.#parts;
     const { metadata, spec, status = {} } = mirror;
     const report = this.#lastReports.get(metadata.name);
@@ -172,19 +170,21 @@ export class Exchange {
         : (report.statement as Statement | undefined);
     if (peerStatement === undefined) return;
     const { snapshotName } = peerStatement;
-    const { contactRequest: answers, vmid, peerAlive } = status;
-    const stated = { ...peerStatement, ...(snapshotName && vmid && { snapshotName: withVmid(vmid, snapshotName) }) };
-    const fresh = { ...stated, ...(answers !== undefined && { answers }) };
-    const { heardTime: _, ...was } = status.peer ?? {};
-    const write = (statement: Statement, more = {}) => {
-      const peer = replacing(status.peer, { ...statement, heardTime: rfc3339(clock.wallMs()) });
-      const { resourceVersion } = metadata;
-      return patchStatus({ client, node }, GUEST_MIRRORS, mirror, { peer, ...more }, { resourceVersion });
+    const now = {
+      ...peerStatement,
+      ...(snapshotName && status.vmid && { snapshotName: withVmid(status.vmid, snapshotName) }),
+      ...(status.contactRequest !== undefined && { answers: status.contactRequest }),
     };
-    if (!isDeepStrictEqual(fresh, was)) {
-      // A fresh statement permits irrevocable steps, so the controllers must not get one for a restored GuestMirror.
-      if (!(await isRestored())) await write(fresh);
-      else if (!isDeepStrictEqual(stated, was) || peerAlive !== answers) await write(stated, { peerAlive: answers });
+    const { heardTime: _, ...was } = status.peer ?? {};
+    if (!isDeepStrictEqual(now, was)) {
+      const peer = replacing(status.peer, { ...now, heardTime: rfc3339(clock.wallMs()) });
+      await patchStatus(
+        { client, node },
+        GUEST_MIRRORS,
+        mirror,
+        { peer },
+        { resourceVersion: metadata.resourceVersion },
+      );
     }
     if (isOther) throw nameTaken();
   }
