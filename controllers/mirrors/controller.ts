@@ -126,8 +126,8 @@ function planMirrors(
   const site = siteOf(snapshot, cluster, now, before);
   // A new leader finalizes deleted GuestMirrors only after it has had time to observe Lease renewals. It needs them to
   // prove that this site is the only primary; without that proof, the guests stay blocked from starting.
-  const isEarly =
-    site.overlap.renewed.length === 0 && kept.before === before && (memory === undefined || before === next.beats);
+  const isFirstSample = kept.before === before && (memory === undefined || before === next.beats);
+  const isEarly = site.overlap.renewed.length === 0 ? isFirstSample : site.isUnverified;
   const isDeleted = ({ metadata }: (typeof guestMirrors)[number]) => metadata.deletionTimestamp !== undefined;
   const seen = isEarly ? { ...site, guestMirrors: guestMirrors.filter((record) => !isDeleted(record)) } : site;
   const found = { leases: facts.leases, invalid: facts.invalid ?? new Map(), roots: roots?.pems ?? [] };

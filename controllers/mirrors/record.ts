@@ -86,8 +86,12 @@ export function contactRequest(site: Site, epoch: number, promotionRequest: Prom
   return storeMark(site.cluster) + sha256(JSON.stringify([site.boots, epoch, promotionRequest.unplanned])).slice(0, 12);
 }
 
-export function isFresh(site: Site, { status }: GuestMirror, promotionRequest: PromotionRequest): boolean {
-  return !mayBeRestored(site) && status?.peer?.answers === contactRequest(site, status?.epoch ?? 0, promotionRequest);
+export function isAnswered(site: Site, { status }: GuestMirror, promotionRequest: PromotionRequest): boolean {
+  return status?.peer?.answers === contactRequest(site, status?.epoch ?? 0, promotionRequest);
+}
+
+export function isFresh(site: Site, record: GuestMirror, promotionRequest: PromotionRequest): boolean {
+  return !mayBeRestored(site) && isAnswered(site, record, promotionRequest);
 }
 
 /** The GuestMirror's next status, without conditions and the fields that agents own. */
@@ -340,7 +344,7 @@ function placeOf(site: Site, record: GuestMirror, guest: Guest | undefined, stan
 /** The newest acceptable copy on another node, if the node that is being promoted is lost or has lost its copy. */
 function otherCopy(site: Site, record: GuestMirror, standing: RoleState, { oldestData }: PromotionRequest) {
   const { nodeNames: [holder = ""] = [], nodes = [] } = record.status ?? {};
-  if (!site.isLost(holder) && !isCopyGone(site, record, holder)) return undefined;
+  if (mayBeRestored(site) || !(site.isLost(holder) || isCopyGone(site, record, holder))) return undefined;
   // After an etcd restore, the stored time does not prove that the guest has not run on that node.
   const oldest = oldestData ?? Date.parse(promotedDataTime(site, record, standing) ?? "");
   return nodes

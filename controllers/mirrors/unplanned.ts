@@ -3,7 +3,7 @@ import type { PromotedGuest } from "../../crds/index.ts";
 import { tooOld } from "./preflight.ts";
 import { type Case, failed, now, PATIENCE_MS, type Progress, UNVERIFIED } from "./progress.ts";
 import { definitionOrWhy } from "./promoted-definition.ts";
-import { contactRequest, isFresh, type PromotionRequest } from "./record.ts";
+import { contactRequest, isAnswered, type PromotionRequest } from "./record.ts";
 import { heldOf, isConnected, isConverting, mayBeRestored, peerOf } from "./site.ts";
 
 /** An unplanned Promotion fails after this time if the peer's agents respond but report neither Primary nor Standby. */
@@ -26,11 +26,7 @@ export function promoteUnplanned(asked: Case): Progress {
     return { entry: failed(entry, "PeerIsUp", "the peer was promoted meanwhile; promote as planned") };
   const isPeerUp = entry.reason === PEER_ANSWERS;
   const promotionRequest = { unplanned: metadata.uid ?? "", isPeerUp };
-  // Two reasons record that the peer has responded, so they must stay.
-  const keepsReason = isPeerUp || entry.reason === "PeerAlive";
-  if (mayBeRestored(site))
-    return { entry: keepsReason ? entry : now(entry, "Waiting", ...UNVERIFIED), promotionRequest };
-  const hasAnswered = isFresh(site, record, promotionRequest);
+  const hasAnswered = isAnswered(site, record, promotionRequest);
   if (hasAnswered && role === "Standby" && peer?.role !== "Standby" && peer?.running === true) {
     const remedy = peer.role
       ? "promote as planned, which loses nothing"
@@ -46,6 +42,7 @@ export function promoteUnplanned(asked: Case): Progress {
     };
   const doubt = hasAnswered || isPeerUp ? undefined : unconfirmed(asked, promotionRequest, waitedMs);
   if (doubt !== undefined) return { entry: doubt, promotionRequest };
+  if (mayBeRestored(site)) return { entry: isPeerUp ? entry : now(entry, "Waiting", ...UNVERIFIED), promotionRequest };
   if (role === "Primary") return { entry, promotionRequest: { ...promotionRequest, isUnplannedApproved: true } };
   const { name = "", dataTime } = heldOf(record) ?? {};
   if (record.status?.phase === "Following" && isConverting(heldOf(record)) && site.alive.includes(name))

@@ -150,29 +150,40 @@ it("a repeated promotion needs consent to the age of the copy that a later run l
   assert.equal(await outcomeOf(sites, sites.promote(b, "Unplanned", 600)), "Completed");
 });
 
-it("a withdrawn unplanned Promotion does not take effect when a restore brings it back", async () => {
-  using sites = await TwoSites.mirrored({ hosts: 3, copies: 1 });
-  const { a, b } = sites;
-  const holder = b.nodes.filter(({ name }) => name === b.record(GUEST).status.nodeNames[0]);
-  a.powerOff();
-  await sites.run(30);
-  b.powerOff(holder);
-  await sites.run(70);
-  const withdrawn = sites.promote(b, "Unplanned");
-  await sites.until("its start", () => withdrawn()?.status?.guests?.[0].reason === "NoCopy");
-  const restore = b.api.backup();
-  await b.admin.delete(PROMOTIONS, withdrawn().metadata);
-  a.powerOn();
-  await sites.until("the start", () => sites.runsAt === "a");
-  sites.link.isUp = false;
-  b.powerOff();
-  restore();
-  b.powerOn();
-  assert.equal(await outcomeOf(sites, withdrawn), "StoreWentBack");
-  sites.link.isUp = true;
-  await sites.run(30);
-  assert.deepEqual([sites.runsAt, b.record(GUEST).status.epoch], ["a", 1]);
-});
+for (const absence of ["off", "cut off"])
+  it(`a restore does not revive an unplanned Promotion that was withdrawn while a host was ${absence}`, async () => {
+    using sites = await TwoSites.mirrored({ hosts: 3, copies: 1 });
+    const { a, b } = sites;
+    const holder = b.nodes.filter(({ name }) => name === b.record(GUEST).status.nodeNames[0]);
+    const setAbsent = (nodes, isAbsent: boolean) => {
+      if (absence === "off") b[isAbsent ? "powerOff" : "powerOn"](nodes);
+      else for (const { link } of nodes) link.set({ cut: isAbsent, isServerAlone: true });
+    };
+    a.powerOff();
+    await sites.run(30);
+    setAbsent(holder, true);
+    await sites.run(70);
+    const withdrawn = sites.promote(b, "Unplanned");
+    await sites.until("its start", () => withdrawn()?.status?.guests?.[0].reason === "NoCopy");
+    const restore = b.api.backup();
+    await b.admin.delete(PROMOTIONS, withdrawn().metadata);
+    a.powerOn();
+    await sites.until("the start", () => sites.runsAt === "a");
+    sites.link.isUp = false;
+    const others = b.nodes.filter((node) => node !== holder[0]);
+    setAbsent(others, true);
+    for (const pod of b.pods) pod.kill();
+    restore();
+    for (const pod of b.pods) pod.start();
+    await sites.run(25);
+    setAbsent(holder, false);
+    await sites.run(40);
+    setAbsent(others, false);
+    assert.equal(await outcomeOf(sites, withdrawn), "StoreWentBack");
+    sites.link.isUp = true;
+    await sites.run(30);
+    assert.deepEqual([sites.runsAt, b.record(GUEST).status.epoch], ["a", 1]);
+  });
 
 it("a demotion stops the process of an erased Guest", async () => {
   const promoted = await promote("promotion");

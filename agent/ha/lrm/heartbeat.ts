@@ -22,6 +22,8 @@ interface LrmAccess {
   readonly attempt: (what: string, effort: () => Promise<boolean>) => Promise<boolean>;
   /** Called when the time between two renewals of the node's Lease has exceeded the Lease's duration. */
   readonly onGap: () => void;
+  /** Whether the caches were reloaded since the last gap, which also restarts the check for an etcd restore. */
+  readonly isListed: () => boolean;
 }
 
 const WITNESS_RENEWAL_MS = 400;
@@ -88,6 +90,7 @@ export class Heartbeat {
   beat(inputs: Observed): Beat {
     return {
       vacated: this.#lrm.end.barred,
+      isRechecked: () => this.#lrm.isListed() && !this.#isGap(this.#options.clock.elapsedMs()),
       annotations: () => ({
         [MEMBERSHIP_ANNOTATION]: reportLater(inputs.membership, this.#options.clock.elapsedMs() - inputs.observedAt),
         [MODE_ANNOTATION]: this.mode,
@@ -120,7 +123,7 @@ export class Heartbeat {
         await this.renew(signal);
         return lease.isHeld && lease.observation.renewedAt !== renewedAt;
       });
-      if (now - this.#lastBeat > this.#options.leaseMs()) this.#lrm.onGap();
+      if (this.#isGap(now)) this.#lrm.onGap();
       this.#lastBeat = now;
       return false;
     });
@@ -141,6 +144,10 @@ export class Heartbeat {
     }
     this.#lastReport = report;
     return inputs;
+  }
+
+  #isGap(now: number): boolean {
+    return now - this.#lastBeat > this.#options.leaseMs();
   }
 
   /** The Lease content whose change triggers an immediate renewal. Guests' start times are left out: they can wait. */

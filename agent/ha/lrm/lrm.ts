@@ -43,7 +43,7 @@ export class Lrm {
     const onGap = () => {
       this.#listedEpoch = undefined;
     };
-    this.#heartbeat = new Heartbeat(this.#options, { end: this.#end, attempt, onGap });
+    this.#heartbeat = new Heartbeat(this.#options, { end: this.#end, attempt, onGap, isListed: () => this.#isListed });
   }
 
   get state(): LrmState {

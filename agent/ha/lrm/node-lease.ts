@@ -38,6 +38,8 @@ export interface Beat {
    * because renewing a held Lease would keep the CRM from fencing the host.
    */
   readonly onlyIfFree?: boolean;
+  /** Whether the host has repeated its check for an etcd restore, if a gap in its renewals requires that. */
+  readonly isRechecked?: () => boolean;
   /** Guests that were stopped for a host shutdown and cannot start here without the agent, so they may fail over. */
   readonly vacated?: readonly string[] | undefined;
 }
@@ -293,11 +295,12 @@ export class NodeLease {
     const now = formatBeat({ bootId, milliseconds: clock.elapsedMs() });
     const annotations = beat.annotations();
     const vacated = annotations[GUESTS_ANNOTATION] === "{}" && (beat.vacated ?? staysVacated);
+    const isVerified = beat.isRechecked?.() === true && ledger.verification.verifiedBootId === bootId;
     return {
       ...annotations,
       ...ledger.annotations(),
       [BEAT_ANNOTATION]: now,
-      ...(ledger.verification.verifiedBootId !== bootId && { [UNVERIFIED_ANNOTATION]: now }),
+      ...(!isVerified && { [UNVERIFIED_ANNOTATION]: now }),
       ...(vacated && { [VACATED_ANNOTATION]: [now, ...vacated].join(" ") }),
       ...(this.#wentBackSince === undefined ? {} : { [STORE_WENT_BACK_ANNOTATION]: this.#wentBackSince }),
     };
