@@ -244,6 +244,54 @@ test("a device that another program holds is armed as soon as it is free", async
   assert.equal((await world.ask("arm")).ok, true);
 });
 
+describe("on a disk so slow that a write outlasts the proof of quorum", () => {
+  async function refusedOnce() {
+    const world = new World();
+    world.writeMs = CONFIG.proofMaxAgeMilliseconds;
+    await world.tick();
+    refused(await world.ask("arm"), "NoQuorumProof", /slow write/);
+    await world.tick();
+    assert.deepEqual([world.device.pings, (await statusOf(world)).armed], [[], false]);
+    return world;
+  }
+
+  test("the second request arms", async () => {
+    const world = await refusedOnce();
+    assert.equal((await world.ask("arm")).ok, true);
+    assert.deepEqual([world.device.isActive, world.disk?.armed], [true, true]);
+  });
+
+  test("the second request reports a busy device", async () => {
+    const world = await refusedOnce();
+    world.device.openFails = Object.assign(new Error("EBUSY: resource busy or locked"), { code: "EBUSY" });
+    refused(await world.ask("arm"), "WatchdogUnavailable", /EBUSY/);
+    assert.equal(world.disk?.armed, false);
+  });
+
+  test("an arming that is not repeated is withdrawn", async () => {
+    const world = await refusedOnce();
+    await world.tick(120);
+    assert.equal(world.disk?.armed, false);
+  });
+
+  test("disarming withdraws the unfinished arming", async () => {
+    const world = await refusedOnce();
+    assert.equal((await world.ask("disarm")).ok, true);
+    assert.equal(world.disk?.armed, false);
+  });
+});
+
+test("a proof that expires while the device is set up is no fault of the device", async () => {
+  const world = new World();
+  world.device.granted = (seconds) => {
+    world.nowMs += CONFIG.proofMaxAgeMilliseconds;
+    return seconds;
+  };
+  await world.tick();
+  refused(await world.ask("arm"), "NoQuorumProof");
+  assert.equal(world.device.isActive, false);
+});
+
 describe("disarm", () => {
   test("closes with the magic character, verifies the close, then clears the state", async () => {
     const world = await new World().armed();

@@ -26,6 +26,8 @@ export interface KeeperParts {
 /** Resolution of /proc/uptime, the keeper's clock. */
 const CLOCK_STEP_MS = 10;
 const REPEAT_LOG_MS = 10_000;
+/** An unfinished arming is withdrawn after this time, or a restarted keeper would complete it without a request. */
+const ARMING_MS = 60_000;
 
 /**
  * Decides when to pet the watchdog. Invariants:
@@ -43,8 +45,10 @@ export class Keeper {
   readonly #parts: KeeperParts;
   readonly #watchdog: Watchdog;
   #state: StoredState;
-  /** The watchdog is closed, but the state file still records it as armed because a write failed. */
+  /** The watchdog is closed, but the state file may record it as armed, after a failed write or an unfinished arming. */
   #isDiskStale = false;
+  /** When an unfinished arming recorded the watchdog as armed. Any later write of the state file clears this. */
+  #armingAtMs: number | undefined;
   /** The state file cannot be read. So it is not known whether the watchdog was armed or ordered to expire. */
   #unreadable: string | undefined;
   #history: History | undefined;
@@ -109,6 +113,7 @@ export class Keeper {
 
   /** Queries corosync once, and pets only if the answer proves quorum or the node's Lease was recently renewed. */
   async tick(): Promise<void> {
+    if (this.#ageMs(this.#armingAtMs ?? Infinity) > ARMING_MS) this.#orComplain(() => this.#save({}));
     const doubt = this.#evaluateAnswer(await this.#parts.ask());
     if (doubt !== undefined && !this.#isLeaseFresh()) return this.#noPet(doubt);
     const aliveAtMs = (doubt === undefined ? this.#proofAtMs : this.#renewedAtMs) ?? Number.NaN;
@@ -200,7 +205,7 @@ export class Keeper {
 
   async #arm(): Promise<void> {
     this.#refuseInTrouble();
-    const { config, store, log, wallTime } = this.#parts;
+    const { config, store, log } = this.#parts;
     if (this.#state.expiring)
       throw new Refused("ExpireOrdered", "the host was told to reset; it arms again in its next boot");
     const doubt = this.#error ?? "ask again";
@@ -216,7 +221,7 @@ export class Keeper {
       const why = "no systemd holds the device when the keeper dies, so its death would pet";
       throw new Refused("NoDescriptorStore", `${why}; start it as quorate-keeper.service`);
     }
-    this.#save({ armed: true, since: wallTime() });
+    this.#recordArming();
     try {
       this.#watchdog.open();
       this.#watchdog.setTimeout();
@@ -230,6 +235,19 @@ export class Keeper {
       throw new Refused("WatchdogUnavailable", why);
     }
     log.warn({ device: config.device, timeoutSeconds: this.#watchdog.timeoutSeconds }, "armed");
+  }
+
+  /**
+   * Records the watchdog as armed. On a busy disk, the write can outlast the proof of quorum. The request then fails,
+   * but the file is left as it is, so that the next request does not wait for the disk again. @throws Refused
+   */
+  #recordArming(): void {
+    if (this.#armingAtMs === undefined) this.#save({ armed: true, since: this.#parts.wallTime() });
+    const armed = this.#hasFreshProof();
+    this.#state = { ...this.#state, armed };
+    this.#isDiskStale = !armed;
+    this.#armingAtMs = armed ? undefined : this.#parts.nowMs();
+    if (!armed) throw new Refused("NoQuorumProof", "the proof of quorum expired during a slow write; ask again");
   }
 
   async #disarm(): Promise<void> {
@@ -247,8 +265,8 @@ export class Keeper {
     // Fail before disarming if the state file is not writable, because the disarming could not be recorded.
     this.#save({});
     try {
-      // Disarming requires an open watchdog device, and a restarted keeper may not have opened it yet.
-      this.#watchdog.open();
+      // Stopping a running watchdog requires an open device, and a restarted keeper may not have opened it yet.
+      if (this.#watchdog.facts().active !== false) this.#watchdog.open();
     } catch (error) {
       throw new Refused("WatchdogUnavailable", `${device} cannot be closed: ${messageOf(error)}`);
     }
@@ -290,6 +308,7 @@ export class Keeper {
 
   #save(change: Partial<StoredState>): void {
     const next = { ...this.#state, ...change };
+    this.#armingAtMs = undefined;
     try {
       this.#parts.state.save(next);
     } catch (error) {
@@ -311,7 +330,7 @@ export class Keeper {
 
   #requireFreshEvidence(): void {
     if (!this.#hasFreshProof() && !this.#isLeaseFresh())
-      throw new Error("the proof of quorum was too old when it came");
+      throw new Refused("NoQuorumProof", "the proof of quorum was too old when it came");
   }
 
   /** Whether the node's Lease was renewed so recently that the CRM cannot take it before the watchdog would fire. */

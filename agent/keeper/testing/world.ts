@@ -131,6 +131,8 @@ export class World {
   diskFails: "no" | "read" | "write" = "no";
   /** Number of state writes that succeed before the disk is full. */
   writesLeft = Number.POSITIVE_INFINITY;
+  /** How long a write of the state file takes. */
+  writeMs = 0;
   record: Proof | undefined;
   systemd: "present" | "absent" = "present";
   readonly device = new FakeDevice(() => this.nowMs);
@@ -253,6 +255,7 @@ export class World {
       save: (state) => {
         if (this.diskFails === "write" || this.writesLeft === 0) throw new Error("ENOSPC");
         this.writesLeft -= 1;
+        this.nowMs += this.writeMs;
         this.disk = state;
       },
     };
