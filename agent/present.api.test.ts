@@ -81,7 +81,7 @@ describe("a start on a real API server", { skip }, () => {
 
   const lease = (): NodeLease =>
     new NodeLease({
-      ledger: { annotations: () => ({}), observeLease: () => false, setVerification: () => {}, verification: {} },
+      ledger: { annotations: () => ({}), observeLease: () => false, setVerification: () => {} },
       client,
       namespace,
       node: "n1",

@@ -183,7 +183,7 @@ class Running {
   constructor(client: KubeClient, host: FakeHost, log: pino.Logger) {
     const clock = this.#clock;
     this.lease = new NodeLease({
-      ledger: { annotations: () => ({}), observeLease: () => false, setVerification: () => {}, verification: {} },
+      ledger: { annotations: () => ({}), observeLease: () => false, setVerification: () => {} },
       client,
       namespace,
       node: "n1",
@@ -239,6 +239,7 @@ class Running {
         renewing: async (renew) => void (await renew()),
       },
       relist: async () => undefined,
+      isVerified: () => false,
       mayResume: async () => false,
       endStrays: () => {},
       report: async () => {

@@ -90,7 +90,8 @@ export class Heartbeat {
   beat(inputs: Observed): Beat {
     return {
       vacated: this.#lrm.end.barred,
-      isRechecked: () => this.#lrm.isListed() && !this.#isGap(this.#options.clock.elapsedMs()),
+      isVerified: () =>
+        this.#options.isVerified() && this.#lrm.isListed() && !this.#isGap(this.#options.clock.elapsedMs()),
       annotations: () => ({
         [MEMBERSHIP_ANNOTATION]: reportLater(inputs.membership, this.#options.clock.elapsedMs() - inputs.observedAt),
         [MODE_ANNOTATION]: this.mode,

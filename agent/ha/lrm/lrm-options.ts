@@ -46,6 +46,8 @@ export interface LrmOptions extends Pick<NodeContext, "node" | "clock" | "log"> 
   readonly observe: () => Promise<LrmInputs>;
   /** Reloads the guests' cached objects from the API server, so that the LRM does not act on stale ones. */
   readonly relist: () => Promise<void>;
+  /** Whether the last check for an etcd restore has ruled one out. `relist` may restart that check. */
+  readonly isVerified: () => boolean;
   /** Whether the agent may resume after the etcd restore that it detected at `since`. Polled until it may. */
   readonly mayResume: (since: string) => Promise<boolean>;
   /**

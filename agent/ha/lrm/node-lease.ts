@@ -38,8 +38,8 @@ export interface Beat {
    * because renewing a held Lease would keep the CRM from fencing the host.
    */
   readonly onlyIfFree?: boolean;
-  /** Whether the host has repeated its check for an etcd restore, if a gap in its renewals requires that. */
-  readonly isRechecked?: () => boolean;
+  /** Whether the host has ruled out an etcd restore. Called right before the write. */
+  readonly isVerified?: () => boolean;
   /** Guests that were stopped for a host shutdown and cannot start here without the agent, so they may fail over. */
   readonly vacated?: readonly string[] | undefined;
 }
@@ -55,7 +55,7 @@ export interface NodeLeaseOptions extends Pick<NodeContext, "node" | "namespace"
    */
   readonly renewalGoodMs: () => number;
   /** Saves the Lease's renewal count on disk. A Lease with a lower count reveals an etcd restore. */
-  readonly ledger: Pick<Ledger, "annotations" | "observeLease" | "setVerification" | "verification">;
+  readonly ledger: Pick<Ledger, "annotations" | "observeLease" | "setVerification">;
   /** Stores the last Lease write on the host, so that a restarted agent can detect a fence or an etcd restore. */
   readonly file: {
     read(bootId: string): Promise<LeaseHistory | undefined>;
@@ -295,12 +295,11 @@ export class NodeLease {
     const now = formatBeat({ bootId, milliseconds: clock.elapsedMs() });
     const annotations = beat.annotations();
     const vacated = annotations[GUESTS_ANNOTATION] === "{}" && (beat.vacated ?? staysVacated);
-    const isVerified = beat.isRechecked?.() === true && ledger.verification.verifiedBootId === bootId;
     return {
       ...annotations,
       ...ledger.annotations(),
       [BEAT_ANNOTATION]: now,
-      ...(!isVerified && { [UNVERIFIED_ANNOTATION]: now }),
+      ...(!beat.isVerified?.() && { [UNVERIFIED_ANNOTATION]: now }),
       ...(vacated && { [VACATED_ANNOTATION]: [now, ...vacated].join(" ") }),
       ...(this.#wentBackSince === undefined ? {} : { [STORE_WENT_BACK_ANNOTATION]: this.#wentBackSince }),
     };

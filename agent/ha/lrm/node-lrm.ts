@@ -98,6 +98,7 @@ export class NodeLrm {
         await gate.begin();
         await caches.relist();
       },
+      isVerified: () => this.#witnesses.isVerified,
       mayResume: (since) => back.mayResume(since),
       isReplaced: (isNewLoss) => others.continuesWithoutThisHost(isNewLoss),
       endStrays: (found, expire) =>
