@@ -12,9 +12,8 @@ import {
 import { dueAfter } from "../../lib/schedule/index.ts";
 import { lateFrom } from "../replication/index.ts";
 import { whyNotDemoted } from "./preflight.ts";
-import { UNVERIFIED } from "./progress.ts";
 import { isUnselected } from "./schedule.ts";
-import { guestOf, heldOf, isConnected, peerOf, type Site } from "./site.ts";
+import { guestOf, heldOf, isConnected, peerOf, type Site, UNVERIFIED } from "./site.ts";
 import { isTie } from "./step.ts";
 import { isUntouched } from "./take-over.ts";
 
@@ -84,7 +83,7 @@ function roleProblem(site: Site, record: GuestMirror): Explanation | undefined {
   const needsClearance = phase === "Active" || (phase === "Promoting" && isErased(peer));
   if (phase === undefined || (needsClearance && !isCleared(record, site.cluster, site.liveBoots))) {
     const { reason, message } = waitsForPeer(record);
-    return [reason, site.isUnverified ? UNVERIFIED[1] : message];
+    return [reason, site.isUnverified ? UNVERIFIED.message : message];
   }
   if (phase === "Active" && guest === undefined)
     return [

@@ -10,7 +10,15 @@ import {
 } from "../../crds/index.ts";
 import { counted, listed } from "../counted.ts";
 import { inStartOrder } from "./order.ts";
-import { awaitsNewerDisks, nodeWithCopy, preflight, startFrom, tooOld, whyNoHandover } from "./preflight.ts";
+import {
+  awaitsNewerDisks,
+  nodeWithCopy,
+  preflight,
+  recoveredTooOld,
+  startFrom,
+  tooOld,
+  whyNoHandover,
+} from "./preflight.ts";
 import { definitionOrWhy } from "./promoted-definition.ts";
 import { jobTargets } from "./protection.ts";
 import { isConnected, type Obstacle, peerOf, type Site } from "./site.ts";
@@ -93,7 +101,8 @@ function forecast(
     refusal ??
     (typeof start === "object" ? start : undefined) ??
     (isPlanned ? awayPeer(site, record) : undefined) ??
-    awaitsNewerDisks(site, record, isPlanned ? undefined : { seconds: acceptDataAgeSeconds, askedMs: site.wallMs }) ??
+    awaitsNewerDisks(site, record, isPlanned) ??
+    recoveredTooOld(site, record, acceptDataAgeSeconds, site.wallMs) ??
     (isOld ? tooOld(dataTime, acceptDataAgeSeconds, site.wallMs, site.wallMs) : undefined);
   const guest = newGuest(record, definition);
   return {

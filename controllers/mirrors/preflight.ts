@@ -90,31 +90,37 @@ export function whyNoHandover(record: GuestMirror): Obstacle | undefined {
     : undefined;
 }
 
-/**
- * Names a node that may have newer disks than a recovered GuestMirror. A silent node's inventory may be old.
- * @param consent an unplanned Promotion's limit. It does not wait for a silent node, but may fail with DataTooOld
- */
-export function awaitsNewerDisks(
-  site: Site,
-  record: GuestMirror,
-  consent?: { readonly seconds: number; readonly askedMs: number },
-): Obstacle | undefined {
+/** A node that may have newer disks than a recovered GuestMirror. A silent node's inventory may be old. */
+function nodeWithNewerDisks(site: Site, record: GuestMirror): string | undefined {
   const { phase, epoch = 0, promotedDataTime, nodeNames: [holder] = [] } = record.status ?? {};
   if (phase !== "Promoting" || epoch <= 1 || promotedDataTime !== undefined) return undefined;
-  const disks = mirroredDisks(site, record);
-  const newest = unrecordedPrimary(site, record, disks);
+  const newest = unrecordedPrimary(site, record, mirroredDisks(site, record));
   // The inventory of a removed node stays until the garbage collector deletes it, or forever if it was orphaned.
   const silent = site.nodes
     .map(({ metadata }) => metadata.name)
     .find((name) => !site.alive.includes(name) && site.inventories.some(({ metadata }) => metadata.name === name));
-  const node = newest?.mirrorEpoch === epoch && newest.nodeName !== holder ? newest.nodeName : silent;
-  if (node === undefined) return undefined;
-  if (consent !== undefined && !site.alive.includes(node)) {
-    const { dataTime } = disks.find(({ nodeName, role }) => nodeName === holder && role !== "Branch") ?? {};
-    return dataTime === undefined ? undefined : tooOld(dataTime, consent.seconds, consent.askedMs, site.wallMs);
-  }
+  return newest?.mirrorEpoch === epoch && newest.nodeName !== holder ? newest.nodeName : silent;
+}
+
+/** Why a repeated promotion waits for a node with newer disks. An unplanned one does not wait for a silent node. */
+export function awaitsNewerDisks(site: Site, record: GuestMirror, isPlanned: boolean): Obstacle | undefined {
+  const node = nodeWithNewerDisks(site, record);
+  if (node === undefined || !(isPlanned || site.alive.includes(node))) return undefined;
   const message = `it may have run on ${node} since the promotion that this site's objects have lost. Bring that node back, or accept older data: delete any open Promotion, and promote unplanned here`;
   return { reason: "NodeLost", message };
+}
+
+/** Applies `tooOld` to the disks of a repeated promotion that proceeds without a node that may have newer ones. */
+export function recoveredTooOld(
+  site: Site,
+  record: GuestMirror,
+  acceptedSeconds: number,
+  askedMs: number,
+): Obstacle | undefined {
+  if (nodeWithNewerDisks(site, record) === undefined) return undefined;
+  const [holder] = record.status?.nodeNames ?? [];
+  const disk = mirroredDisks(site, record).find(({ nodeName, role }) => nodeName === holder && role !== "Branch");
+  return tooOld(disk?.dataTime, acceptedSeconds, askedMs, site.wallMs);
 }
 
 /** The node whose standby copy a promotion would use as the guest's disks; undefined if it is offline. */
@@ -183,14 +189,16 @@ function asPromoted(record: GuestMirror, definition: MirroredDefinition, node: s
 
 /** Returns DataTooOld if the standby copy was older than `acceptedSeconds` when the promotion was requested. */
 export function tooOld(
-  dataTime: string,
+  dataTime: string | undefined,
   acceptedSeconds: number,
   askedMs: number,
   wallMs: number,
 ): Obstacle | undefined {
-  const age = Math.ceil((askedMs - Date.parse(dataTime)) / 1000);
-  if (acceptedSeconds >= (isInFuture(dataTime, wallMs) ? ANY_AGE_SECONDS : age)) return undefined;
-  const is = age < 0 ? `was stamped by a clock that was ahead, so it counts as ${ANY_AGE_SECONDS}s` : `is ${age}s`;
+  const isKnown = dataTime !== undefined && !isInFuture(dataTime, wallMs);
+  const age = isKnown ? Math.ceil((askedMs - Date.parse(dataTime)) / 1000) : ANY_AGE_SECONDS;
+  if (acceptedSeconds >= age) return undefined;
+  const doubt = dataTime === undefined ? "has no data time" : "was stamped by a clock that was ahead";
+  const is = isKnown ? `is ${age}s` : `${doubt}, so it counts as ${age}s`;
   const message = `the copy ${is} old, and you accepted ${acceptedSeconds}s; accept more in a new Promotion`;
   return { reason: "DataTooOld", message };
 }

@@ -11,12 +11,6 @@ import type { Site } from "./site.ts";
  */
 export const PATIENCE_MS = 600_000;
 
-/** The reason and message of a guest whose Promotion may be from an etcd backup. */
-export const UNVERIFIED = [
-  "HostsNotHeard",
-  "no host here has ruled out an etcd restore. If this lasts, bring the site's absent hosts back, or run kubectl quorate confirm-off for them",
-] as const;
-
 export interface Turn {
   /** What a Promotion awaits before it stops this guest at the old primary site, such as `"web" to stop`. */
   readonly stopsAfter: string | undefined;

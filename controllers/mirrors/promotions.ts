@@ -15,12 +15,12 @@ import { create, rfc3339 } from "../../lib/kube/index.ts";
 import { counted, listed } from "../counted.ts";
 import { tieProblem } from "./conditions.ts";
 import { inStartOrder, turnsOf } from "./order.ts";
-import { awaitsNewerDisks, preflight, whyNoHandover, whyNotDemoted } from "./preflight.ts";
-import { type Case, failed, now, PATIENCE_MS, type Progress, UNVERIFIED } from "./progress.ts";
+import { awaitsNewerDisks, preflight, recoveredTooOld, whyNoHandover, whyNotDemoted } from "./preflight.ts";
+import { type Case, failed, now, PATIENCE_MS, type Progress } from "./progress.ts";
 import { definitionOrWhy } from "./promoted-definition.ts";
 import { jobWrites } from "./protection.ts";
 import { isFresh } from "./record.ts";
-import { guestOf, hasLostCopy, heldOf, isConnected, mayBeRestored, peerOf, type Site } from "./site.ts";
+import { guestOf, hasLostCopy, heldOf, isConnected, mayBeRestored, peerOf, type Site, UNVERIFIED } from "./site.ts";
 import { isTie } from "./step.ts";
 import { newGuest, preparation } from "./take-over.ts";
 import { promoteUnplanned } from "./unplanned.ts";
@@ -187,7 +187,7 @@ function prepare({ site, promotion, record, entry: was, turn }: Case): Progress 
   if (phase === "Active")
     return { entry: { ...now(was, "Starting", "Starting", "it is started"), startTime: rfc3339(site.wallMs) } };
   if (phase !== "Promoting") return { entry: failed(was, "PeerIsUp", "the peer has taken the guest meanwhile") };
-  if (mayBeRestored(site)) return { entry: now(was, "Preparing", ...UNVERIFIED) };
+  if (mayBeRestored(site)) return { entry: now(was, "Preparing", UNVERIFIED.reason, UNVERIFIED.message) };
   const { type, acceptDataAgeSeconds: acceptedAge } = promotion.spec;
   // A promotion that repeats an erased one gets no data from the peer, whose latest definition may have more volumes.
   const definition = definitionOrWhy(site, record, type === "Planned" && record.status?.promotedDataTime !== undefined);
@@ -201,9 +201,10 @@ function prepare({ site, promotion, record, entry: was, turn }: Case): Progress 
       entry: now(entry, "Preparing", ...waitForLostCopy(site, record, holder, type)),
       promotionRequest: acceptedAge === undefined ? {} : { oldestData: askedMs - acceptedAge * 1000 },
     };
-  const newer = awaitsNewerDisks(site, record, type === "Planned" ? undefined : { seconds: acceptedAge ?? 0, askedMs });
-  if (newer?.reason === "DataTooOld") return { entry: failed(entry, newer.reason, newer.message) };
+  const newer = awaitsNewerDisks(site, record, type === "Planned");
   if (newer !== undefined) return { entry: now(entry, "Preparing", newer.reason, newer.message) };
+  const old = recoveredTooOld(site, record, acceptedAge ?? 0, askedMs);
+  if (old !== undefined) return { entry: failed(entry, old.reason, old.message) };
   if (held?.role !== "Primary" || held.epoch !== epoch)
     return { entry: now(entry, "Preparing", held?.reason ?? "Preparing", held?.message ?? "its disks are made ready") };
   const lacking = definition.volumes.map(({ name }) => name).filter((name) => !held.volumeNames?.includes(name));

@@ -93,6 +93,12 @@ export function mayBeRestored({ cluster, isUnverified }: Site): boolean {
   return isUnverified || isSettlingRestore(cluster);
 }
 
+export const UNVERIFIED: Obstacle = {
+  reason: "HostsNotHeard",
+  message:
+    "no host here has ruled out an etcd restore. If this lasts, bring the site's absent hosts back, or run kubectl quorate confirm-off for them",
+};
+
 export function guestOf({ guests }: Site, record: GuestMirror): Guest | undefined {
   const guest = guests.get(record.metadata.name);
   return guest !== undefined && isGuestOf(record, guest) ? guest : undefined;

@@ -1,10 +1,10 @@
 /** Advances one guest of an unplanned Promotion until this site is its primary. Pure. */
 import type { PromotedGuest } from "../../crds/index.ts";
 import { tooOld } from "./preflight.ts";
-import { type Case, failed, now, PATIENCE_MS, type Progress, UNVERIFIED } from "./progress.ts";
+import { type Case, failed, now, PATIENCE_MS, type Progress } from "./progress.ts";
 import { definitionOrWhy } from "./promoted-definition.ts";
 import { contactRequest, isAnswered, type PromotionRequest } from "./record.ts";
-import { heldOf, isConnected, isConverting, mayBeRestored, peerOf } from "./site.ts";
+import { heldOf, isConnected, isConverting, mayBeRestored, peerOf, UNVERIFIED } from "./site.ts";
 
 /** An unplanned Promotion fails after this time if the peer's agents respond but report neither Primary nor Standby. */
 const ANSWER_MS = 20_000;
@@ -42,7 +42,8 @@ export function promoteUnplanned(asked: Case): Progress {
     };
   const doubt = hasAnswered || isPeerUp ? undefined : unconfirmed(asked, promotionRequest, waitedMs);
   if (doubt !== undefined) return { entry: doubt, promotionRequest };
-  if (mayBeRestored(site)) return { entry: isPeerUp ? entry : now(entry, "Waiting", ...UNVERIFIED), promotionRequest };
+  if (mayBeRestored(site))
+    return { entry: isPeerUp ? entry : now(entry, "Waiting", UNVERIFIED.reason, UNVERIFIED.message), promotionRequest };
   if (role === "Primary") return { entry, promotionRequest: { ...promotionRequest, isUnplannedApproved: true } };
   const { name = "", dataTime } = heldOf(record) ?? {};
   if (record.status?.phase === "Following" && isConverting(heldOf(record)) && site.alive.includes(name))
