@@ -293,10 +293,15 @@ export function wasReportedAfterFence({ subject, world: { guests, recorder }, op
   return hosts.every(wasCurrent) && hosts.some(outlivedFence);
 }
 
-/** The longest time from an agent's last read of its Lease until the guest runs: two round trips, and the start. */
-export function startWindowMs({ details, world: { nodes, scenario } }: Case): number {
-  const oneWayMs = scenario.cluster.apiLatencyMs + (nodes.get(String(details.node))?.link.state.delayMs ?? 0);
-  return 4 * oneWayMs + START_MS;
+/**
+ * Whether `at` may follow the agent's last read of its Lease for the start that is ending. From that read until the
+ * guest runs, a host needs two round trips and the start itself. It makes no progress while it is frozen.
+ */
+export function isDuringStart(at: number, { details, world: { nodes, scenario, time } }: Case): boolean {
+  const host = nodes.get(String(details.node));
+  const oneWayMs = scenario.cluster.apiLatencyMs + (host?.link.state.delayMs ?? 0);
+  const frozenMs = host?.freezes.reduce((sum, { from, until }) => sum + Math.max(0, until - Math.max(from, at)), 0);
+  return time.now - at - (frozenMs ?? 0) <= 4 * oneWayMs + START_MS;
 }
 
 /**

@@ -149,6 +149,26 @@ test("a broken watchdog excuses only the writes since it should have fired", () 
   assert.deepEqual([0, 9000, 10_000].map(excuses), [false, false, true]);
 });
 
+test("a freeze extends a start's window only by the time since the Lease was deleted", () => {
+  const excuses = ([from, until]) =>
+    EXEMPTIONS["lease-deleted-during-start"].applies({
+      details: { node: "n1", deletedAt: 10_000 },
+      ops: [{ op: "namespace.delete" }],
+      world: {
+        time: { now: 40_000 },
+        scenario: { cluster: { apiLatencyMs: 0 } },
+        nodes: new Map([["n1", { link: { state: {} }, freezes: [{ from, until }] }]]),
+      },
+    });
+  const freezes = [
+    [5_000, 40_000],
+    [11_000, 40_000],
+    [12_000, 40_000],
+    [0, 38_000],
+  ];
+  assert.deepEqual(freezes.map(excuses), [true, true, false, false]);
+});
+
 test("a volume that a promotion lacks is excused only if a user removed it at that site since the promotion began", () => {
   const [began, removed] = [
     { subject: "s100", site: "b", kind: "mirror.phase", phase: "Promoting" },

@@ -21,6 +21,7 @@ import {
   hasStartedSinceFence,
   interruptedFailover,
   isAmbiguous,
+  isDuringStart,
   isLinkTooSlow,
   isPartlyRestored,
   isSlowerTarget,
@@ -28,7 +29,6 @@ import {
   KNOWN_MS,
   lacksReturnedVolume,
   missedShutdown,
-  startWindowMs,
   waitsInStartOrder,
   wasFenced,
   wasRemovedDuringPromotion,
@@ -398,17 +398,17 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
     rules: /^guest\.started-without-lease/,
     because: "a restore of etcd replaced the Lease while the guest's process was starting",
     see: "how-to/disaster-recovery.md#etcd-was-restored",
-    applies: (failure) => failure.world.time.now - failure.health.restoredAt <= startWindowMs(failure),
+    applies: (failure) => isDuringStart(failure.health.restoredAt, failure),
   },
   "lease-deleted-during-start": {
     rules: /^guest\.started-without-lease/,
     because: "a user's deletion removed the Lease while the guest's process was starting",
     see: "how-to/disaster-recovery.md#objects-were-deleted",
     applies: (failure) => {
-      const { details, world, ops } = failure;
+      const { details, ops } = failure;
       const removesLease = (op: Op) =>
         op.op === "namespace.delete" || deletes(op, "Cluster") || deletes(op, "ClusterNode", details.node);
-      return world.time.now - Number(details.deletedAt) <= startWindowMs(failure) && ops.some(removesLease);
+      return isDuringStart(Number(details.deletedAt), failure) && ops.some(removesLease);
     },
   },
   "deleted-during-start": {
@@ -421,8 +421,8 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
       );
       if (!begun || !started || begun.at !== started.node || dropped?.reason !== "deleted") return false;
       const earlierMs = Math.round((started.t - dropped.t) * 1000);
-      const isDuringStart = begun.t < dropped.t && earlierMs >= 0 && earlierMs <= START_MS;
-      return isDuringStart && scenario.services[name]?.max_data_age === undefined;
+      const wasStarting = begun.t < dropped.t && earlierMs >= 0 && earlierMs <= START_MS;
+      return wasStarting && scenario.services[name]?.max_data_age === undefined;
     },
   },
   "move-erased": {

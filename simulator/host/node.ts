@@ -90,8 +90,9 @@ export class SimulatedNode {
   #goesDown: string | undefined;
   /** The error of the host's wall clock, in milliseconds. No decision may depend on it. */
   wallOffset = 0;
-  /** How often the host has resumed after a freeze. */
-  wokeUp = 0;
+  /** The freezes from which the host has resumed, in virtual milliseconds. */
+  readonly freezes: { readonly from: number; readonly until: number }[] = [];
+  #frozenAt = 0;
   /** Incremented whenever an agent starts or dies. */
   life = 0;
 
@@ -183,6 +184,7 @@ export class SimulatedNode {
   freeze(): void {
     if (this.#isFrozen || !this.power) return;
     this.#isFrozen = true;
+    this.#frozenAt = this.#parts.time.now;
     for (const process of this.#processes) process.freeze();
     this.#parts.corosync.setFrozen(this.name, true);
   }
@@ -190,7 +192,7 @@ export class SimulatedNode {
   thaw(): void {
     if (!this.#isFrozen) return;
     this.#isFrozen = false;
-    this.wokeUp += 1;
+    this.freezes.push({ from: this.#frozenAt, until: this.#parts.time.now });
     this.#parts.corosync.setFrozen(this.name, false);
     for (const process of this.#processes) process.thaw();
   }
