@@ -25,10 +25,7 @@ const step = fc.oneof(
   { weight: 1, arbitrary: fc.record({ do: fc.constant("pause"), ms: fc.integer({ min: 0, max: 8000 }) }) },
   {
     weight: 1,
-    arbitrary: fc.record({
-      do: fc.constant("disk"),
-      fails: fc.constantFrom("no", "no", "write", "read", "lost", "slow"),
-    }),
+    arbitrary: fc.record({ do: fc.constant("disk"), fails: fc.constantFrom("no", "no", "write", "read", "lost") }),
   },
   {
     weight: 1,
@@ -104,7 +101,6 @@ class Life {
       world.nowMs += Number(one.ms);
     } else if (one.do === "disk") {
       if (one.fails === "lost") world.disk = undefined;
-      else if (one.fails === "slow") world.writeMs = world.writeMs === 0 ? CONFIG.proofMaxAgeMilliseconds : 0;
       else world.diskFails = one.fails as "no";
     } else {
       world.device.petFails =

@@ -244,52 +244,46 @@ test("a device that another program holds is armed as soon as it is free", async
   assert.equal((await world.ask("arm")).ok, true);
 });
 
-describe("on a disk so slow that a write outlasts the proof of quorum", () => {
-  async function refusedOnce() {
+describe("a disk whose write outlasts a proof of quorum", () => {
+  test("arming succeeds with a later proof, and other commands are refused meanwhile", async () => {
     const world = new World();
-    world.writeMs = CONFIG.proofMaxAgeMilliseconds;
-    await world.tick();
-    refused(await world.ask("arm"), "NoQuorumProof", /slow write/);
-    await world.tick();
-    assert.deepEqual([world.device.pings, (await statusOf(world)).armed], [[], false]);
-    return world;
-  }
-
-  test("the second request arms", async () => {
-    const world = await refusedOnce();
-    assert.equal((await world.ask("arm")).ok, true);
+    world.duringWrite = async () => {
+      await world.tick(10);
+      for (const op of ["arm", "disarm", "override"]) refused(await world.ask(op), "Busy");
+      refused(await world.ask("expire"), "NotArmed");
+      const { armed, timeoutSeconds } = await statusOf(world);
+      assert.deepEqual([armed, timeoutSeconds, world.device.pings], [true, undefined, []]);
+    };
+    await world.armed();
     assert.deepEqual([world.device.isActive, world.disk?.armed], [true, true]);
   });
 
-  test("the second request reports a busy device", async () => {
-    const world = await refusedOnce();
-    world.device.openFails = Object.assign(new Error("EBUSY: resource busy or locked"), { code: "EBUSY" });
-    refused(await world.ask("arm"), "WatchdogUnavailable", /EBUSY/);
-    assert.equal(world.disk?.armed, false);
-  });
-
-  test("an arming that is not repeated is withdrawn", async () => {
-    const world = await refusedOnce();
-    await world.tick(120);
-    assert.equal(world.disk?.armed, false);
-  });
-
-  test("disarming withdraws the unfinished arming", async () => {
-    const world = await refusedOnce();
+  test("petting continues while a disarming waits for it", async () => {
+    const world = await new World().armed();
+    world.duringWrite = async () => assert.deepEqual(await world.pingsOf(() => world.tick(2)), ["pet", "pet"]);
     assert.equal((await world.ask("disarm")).ok, true);
-    assert.equal(world.disk?.armed, false);
   });
-});
 
-test("a proof that expires while the device is set up is no fault of the device", async () => {
-  const world = new World();
-  world.device.granted = (seconds) => {
-    world.nowMs += CONFIG.proofMaxAgeMilliseconds;
-    return seconds;
-  };
-  await world.tick();
-  refused(await world.ask("arm"), "NoQuorumProof");
-  assert.equal(world.device.isActive, false);
+  test("an order to expire overrules a disarming that waits for it", async () => {
+    const world = await new World().armed();
+    let expired: Promise<Reply>;
+    world.duringWrite = () => {
+      expired = world.ask("expire");
+    };
+    refused(await world.ask("disarm"), "ExpireOrdered");
+    assert.deepEqual([(await expired).ok, world.device.isActive, world.disk?.expiring], [true, true, true]);
+  });
+
+  test("arming is withdrawn if quorum is lost meanwhile, which is no fault of the device", async () => {
+    const world = new World();
+    world.duringWrite = () => {
+      world.corosync = { quorate: false, ringId: "1.2", takesMs: 20 };
+      return world.tick();
+    };
+    await world.tick();
+    refused(await world.ask("arm"), "NoQuorumProof");
+    assert.deepEqual([world.device.pings, world.disk?.armed, (await statusOf(world)).armed], [[], false, false]);
+  });
 });
 
 describe("disarm", () => {

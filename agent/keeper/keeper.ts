@@ -26,8 +26,6 @@ export interface KeeperParts {
 /** Resolution of /proc/uptime, the keeper's clock. */
 const CLOCK_STEP_MS = 10;
 const REPEAT_LOG_MS = 10_000;
-/** An unfinished arming is withdrawn after this time, or a restarted keeper would complete it without a request. */
-const ARMING_MS = 60_000;
 
 /**
  * Decides when to pet the watchdog. Invariants:
@@ -35,7 +33,8 @@ const ARMING_MS = 60_000;
  * 1. A pet requires evidence that this host's guests cannot be recovered elsewhere: a proof of quorum no older than
  *    proofMaxAgeMilliseconds, or an accepted Lease renewal sent within leaseMaxAgeMilliseconds. Opening or configuring
  *    the device counts as a pet. Exiting does not pet while systemd holds the device.
- * 2. The armed and expiring states are on disk before they are confirmed, and survive restarts of the keeper.
+ * 2. The armed and expiring states are on disk before they are confirmed, and survive restarts of the keeper. No write
+ *    blocks the corosync queries or the petting: on a busy disk, a write outlasts a proof of quorum.
  * 3. After `expire`, or if the host survived a deadline for its reset, nothing pets again in this boot.
  * 4. Arming is refused if the device's timeout exceeds the configured one.
  *
@@ -45,10 +44,11 @@ export class Keeper {
   readonly #parts: KeeperParts;
   readonly #watchdog: Watchdog;
   #state: StoredState;
-  /** The watchdog is closed, but the state file may record it as armed, after a failed write or an unfinished arming. */
+  /** The watchdog is closed, but the state file still records it as armed because a write failed. */
   #isDiskStale = false;
-  /** When an unfinished arming recorded the watchdog as armed. Any later write of the state file clears this. */
-  #armingAtMs: number | undefined;
+  #lastWrite: Promise<void> = Promise.resolve();
+  /** The request that is changing the state. Only `expire` may overlap it. */
+  #command: WatchdogRequest["op"] | undefined;
   /** The state file cannot be read. So it is not known whether the watchdog was armed or ordered to expire. */
   #unreadable: string | undefined;
   #history: History | undefined;
@@ -108,12 +108,11 @@ export class Keeper {
   #assumeArmed(why: string, last: Proof | undefined): void {
     this.#state = { ...this.#state, armed: true, expiring: last?.expiring === true };
     this.#parts.log.error(`the keeper's state ${why}, and the watchdog is open: it counts as armed`);
-    this.#orComplain(() => this.#save({}));
+    this.#save({}).catch((error) => this.#reportError(messageOf(error)));
   }
 
   /** Queries corosync once, and pets only if the answer proves quorum or the node's Lease was recently renewed. */
   async tick(): Promise<void> {
-    if (this.#ageMs(this.#armingAtMs ?? Infinity) > ARMING_MS) this.#orComplain(() => this.#save({}));
     const doubt = this.#evaluateAnswer(await this.#parts.ask());
     if (doubt !== undefined && !this.#isLeaseFresh()) return this.#noPet(doubt);
     const aliveAtMs = (doubt === undefined ? this.#proofAtMs : this.#renewedAtMs) ?? Number.NaN;
@@ -147,14 +146,20 @@ export class Keeper {
     if (op === "hello") return { ok: true, release: this.#parts.release, protocol: 1, pid: process.pid };
     if (op === "clock") return { ok: true, nowMs: this.#parts.nowMs() };
     if (op === "renewed") this.#recordRenewal(sentAtMs);
-    if (op === "override") {
-      this.#refuseInTrouble();
-      this.#save({ override });
-    }
-    if (op === "arm") await this.#arm();
-    if (op === "disarm") await this.#disarm();
-    if (op === "expire") this.#expire();
+    if (op === "override") await this.#exclusively(op, () => this.#save({ override }));
+    if (op === "arm") await this.#exclusively(op, () => this.#arm());
+    if (op === "disarm") await this.#exclusively(op, () => this.#disarm());
+    if (op === "expire") await this.#expire();
     return this.#status();
+  }
+
+  async #exclusively(op: WatchdogRequest["op"], work: () => Promise<void>): Promise<void> {
+    this.#refuseInTrouble();
+    if (this.#command !== undefined) throw new Refused("Busy", `"${this.#command}" is in progress; ask again`);
+    this.#command = op;
+    await work().finally(() => {
+      this.#command = undefined;
+    });
   }
 
   /** Records a Lease renewal. Its age counts from when it was sent, however late the notification arrives. */
@@ -204,10 +209,8 @@ export class Keeper {
   }
 
   async #arm(): Promise<void> {
-    this.#refuseInTrouble();
-    const { config, store, log } = this.#parts;
-    if (this.#state.expiring)
-      throw new Refused("ExpireOrdered", "the host was told to reset; it arms again in its next boot");
+    const { config, store, log, wallTime } = this.#parts;
+    this.#refuseIfExpiring();
     const doubt = this.#error ?? "ask again";
     if (!this.#hasFreshProof())
       throw new Refused("NoQuorumProof", `without a fresh proof of quorum the host resets; ${doubt}`);
@@ -221,8 +224,10 @@ export class Keeper {
       const why = "no systemd holds the device when the keeper dies, so its death would pet";
       throw new Refused("NoDescriptorStore", `${why}; start it as quorate-keeper.service`);
     }
-    this.#recordArming();
+    await this.#save({ armed: true, since: wallTime() });
+    this.#refuseIfExpiring();
     try {
+      this.#requireFreshEvidence();
       this.#watchdog.open();
       this.#watchdog.setTimeout();
       if (this.#watchdog.unfitness !== undefined) throw this.#watchdog.unfitness;
@@ -237,36 +242,20 @@ export class Keeper {
     log.warn({ device: config.device, timeoutSeconds: this.#watchdog.timeoutSeconds }, "armed");
   }
 
-  /**
-   * Records the watchdog as armed. On a busy disk, the write can outlast the proof of quorum. The request then fails,
-   * but the file is left as it is, so that the next request does not wait for the disk again. @throws Refused
-   */
-  #recordArming(): void {
-    if (this.#armingAtMs === undefined) this.#save({ armed: true, since: this.#parts.wallTime() });
-    const armed = this.#hasFreshProof();
-    this.#state = { ...this.#state, armed };
-    this.#isDiskStale = !armed;
-    this.#armingAtMs = armed ? undefined : this.#parts.nowMs();
-    if (!armed) throw new Refused("NoQuorumProof", "the proof of quorum expired during a slow write; ask again");
-  }
-
   async #disarm(): Promise<void> {
-    this.#refuseInTrouble();
     const { device } = this.#parts.config;
-    if (this.#state.expiring) throw new Refused("ExpireOrdered", "the host was told to reset; that cannot be undone");
-    if (!this.#state.armed) {
-      if (this.#isDiskStale) this.#save({ armed: false });
-      return;
-    }
+    this.#refuseIfExpiring();
+    if (!this.#state.armed) return this.#isDiskStale ? this.#save({}) : undefined;
     if (this.#watchdog.facts().nowayout === true) {
       const why = `${device} cannot be closed before the next boot (nowayout); the keeper keeps petting it`;
       throw new Refused("WatchdogNoWayOut", why);
     }
     // Fail before disarming if the state file is not writable, because the disarming could not be recorded.
-    this.#save({});
+    await this.#save({});
+    this.#refuseIfExpiring();
     try {
-      // Stopping a running watchdog requires an open device, and a restarted keeper may not have opened it yet.
-      if (this.#watchdog.facts().active !== false) this.#watchdog.open();
+      // Disarming requires an open watchdog device, and a restarted keeper may not have opened it yet.
+      this.#watchdog.open();
     } catch (error) {
       throw new Refused("WatchdogUnavailable", `${device} cannot be closed: ${messageOf(error)}`);
     }
@@ -282,41 +271,46 @@ export class Keeper {
     if (this.#watchdog.isOpen) await this.#watchdog.close(closed);
     else closed();
     this.#isDiskStale = true;
-    this.#save({ armed: false });
+    await this.#save({});
   }
 
-  #expire(): void {
+  async #expire(): Promise<void> {
     this.#refuseInTrouble();
     if (!this.#state.armed)
       throw new Refused("NotArmed", "the watchdog is not armed, so nothing will reset this host; stop what runs here");
-    this.#letExpire("ordered");
+    await this.#letExpire("ordered");
   }
 
   #outlived(gapMs: number): void {
     const why = `the host had no proof of quorum for ${Math.round(gapMs)} ms and was not reset: it was suspended, or its watchdog does not work`;
     this.#error = why;
-    this.#orComplain(() => this.#letExpire(why, { outlived: true }));
+    this.#letExpire(why, { outlived: true }).catch((error) => this.#reportError(messageOf(error)));
   }
 
   /** Stops petting until the host resets, even if the state file cannot be written. @throws Refused */
-  #letExpire(why: string, more: Pick<StoredState, "outlived"> = {}): void {
+  #letExpire(why: string, more: Pick<StoredState, "outlived"> = {}): Promise<void> {
     this.#state = { ...this.#state, ...more, expiring: true };
     this.#parts.log.fatal({ why }, "not petting again: the host resets");
     this.#record();
-    this.#save({ expiring: true });
+    return this.#save({});
   }
 
-  #save(change: Partial<StoredState>): void {
-    const next = { ...this.#state, ...change };
-    this.#armingAtMs = undefined;
-    try {
-      this.#parts.state.save(next);
-    } catch (error) {
-      const why = `the keeper's state could not be written, so do not rely on it: ${messageOf(error)}`;
-      throw new Refused("StateNotWritten", why);
-    }
-    this.#state = next;
-    this.#isDiskStale = false;
+  /** Writes the state with `change`, after any earlier write, and then applies the change. @throws Refused */
+  #save(change: Partial<StoredState>): Promise<void> {
+    const write = async () => {
+      await this.#parts.state.save({ ...this.#state, ...change }).catch((error: unknown) => {
+        const why = `the keeper's state could not be written, so do not rely on it: ${messageOf(error)}`;
+        throw new Refused("StateNotWritten", why);
+      });
+      this.#state = { ...this.#state, ...change };
+      this.#isDiskStale = false;
+    };
+    this.#lastWrite = this.#lastWrite.then(write, write);
+    return this.#lastWrite;
+  }
+
+  #refuseIfExpiring(): void {
+    if (this.#state.expiring) throw new Refused("ExpireOrdered", "the host was told to reset; that cannot be undone");
   }
 
   #refuseInTrouble(): void {
@@ -368,8 +362,9 @@ export class Keeper {
     const livesByLease = armed && !expiring && !this.#hasFreshProof() && this.#isLeaseFresh();
     return {
       ok: true,
-      // The state file is unreadable: assume that an earlier keeper armed the watchdog and that it is still counting.
-      armed: armed || this.#unreadable !== undefined,
+      // With an unreadable state file, an earlier keeper may have armed the watchdog. While a request arms or disarms
+      // it, the file may record it as armed, and the request's sender may have timed out.
+      armed: armed || this.#unreadable !== undefined || this.#command === "arm" || this.#command === "disarm",
       expiring,
       ...(this.#state.outlived === true ? { outlived: true } : {}),
       device: this.#parts.config.device,
@@ -393,14 +388,6 @@ export class Keeper {
   #noPet(why: string | undefined): void {
     if (this.#isPettable()) this.#reportError(`not petting: ${why}`);
     else if (!this.#state.armed) this.#error = this.#unreadable ?? why;
-  }
-
-  #orComplain(work: () => void): void {
-    try {
-      work();
-    } catch (error) {
-      this.#reportError(messageOf(error));
-    }
   }
 
   /** Records and logs an error. Repeats are logged every ten seconds, so that logging cannot stall the keeper. */

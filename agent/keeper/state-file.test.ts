@@ -13,12 +13,12 @@ after(() => rmSync(folder, { recursive: true, force: true }));
 
 const STATE = { armed: true, expiring: false, since: "2026-01-01T00:00:00Z", bootId: "a.1" };
 
-test("saves and loads the state, readable only by root, and leaves no temporary file", () => {
+test("saves and loads the state, readable only by root, and leaves no temporary file", async () => {
   const path = join(folder, "made/state.json");
   const file = stateFile(path);
   assert.equal(file.load(), undefined);
-  file.save(STATE);
-  file.save({ ...STATE, expiring: true });
+  await file.save(STATE);
+  await file.save({ ...STATE, expiring: true });
   assert.deepEqual(stateFile(path).load(), { ...STATE, expiring: true });
   assert.equal(statSync(path).mode & 0o777, 0o600);
   assert.deepEqual(readdirSync(join(folder, "made")), ["state.json"]);
@@ -33,8 +33,8 @@ test("an invalid state is an error, not a missing state", () => {
   assert.throws(() => stateFile(folder).load(), { code: "EISDIR" });
 });
 
-test("a state that cannot be written is an error", () => {
-  assert.throws(() => stateFile(join(folder, "broken.json", "below")).save(STATE));
+test("a state that cannot be written is an error", async () => {
+  await assert.rejects(stateFile(join(folder, "broken.json", "below")).save(STATE));
 });
 
 test("the record of the last proof is missing rather than wrong", () => {

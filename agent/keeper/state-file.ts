@@ -1,4 +1,5 @@
-import { closeSync, fsyncSync, mkdirSync, openSync, readFileSync, renameSync, writeFileSync } from "node:fs";
+import { readFileSync, renameSync, writeFileSync } from "node:fs";
+import { mkdir, open, rename, writeFile } from "node:fs/promises";
 import { dirname } from "node:path";
 import { attempt } from "./attempt.ts";
 import type { OverrideLimit } from "./protocol.ts";
@@ -19,8 +20,8 @@ export interface StoredState {
 export interface StateFile {
   /** Reads the keeper's state file. Undefined if it is missing. @throws Error if it is unreadable */
   load(): StoredState | undefined;
-  /** Writes the keeper's state file atomically and durably. @throws Error */
-  save(state: StoredState): void;
+  /** Writes the keeper's state file atomically and durably. Writes must not overlap. @throws Error */
+  save(state: StoredState): Promise<void>;
 }
 
 export function stateFile(path: string): StateFile {
@@ -35,17 +36,12 @@ export function stateFile(path: string): StateFile {
       }
       throw new Error(`${path} is not the state of a keeper`);
     },
-    save(state) {
-      mkdirSync(dirname(path), { recursive: true, mode: 0o755 });
-      const temporary = `${path}.new`;
-      writeFileSync(temporary, `${JSON.stringify(state)}\n`, { mode: 0o600, flush: true });
-      renameSync(temporary, path);
-      const folder = openSync(dirname(path), "r");
-      try {
-        fsyncSync(folder);
-      } finally {
-        closeSync(folder);
-      }
+    async save(state) {
+      await mkdir(dirname(path), { recursive: true, mode: 0o755 });
+      await writeFile(`${path}.new`, `${JSON.stringify(state)}\n`, { mode: 0o600, flush: true });
+      await rename(`${path}.new`, path);
+      await using folder = await open(dirname(path), "r");
+      await folder.sync();
     },
   };
 }

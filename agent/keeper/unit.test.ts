@@ -26,7 +26,7 @@ test("the limit for a hung keeper excludes its start, and grows with the watchdo
   assert.deepEqual(limits(120), ["Type=notify", "WatchdogSec=30000ms"]);
 });
 
-test("a failed keeper is restarted after a pause, unless its watchdog may be armed", (t) => {
+test("a failed keeper is restarted after a pause, unless its watchdog may be armed", async (t) => {
   const folder = mkdtempSync(join(tmpdir(), "quorate-unit-"));
   t.after(() => rmSync(folder, { recursive: true }));
   const [, quoted = ""] = /^ExecStopPost=-\/bin\/sh -c (.*)$/m.exec(keeperUnit(["/bin/true"], 10)) ?? [];
@@ -40,11 +40,11 @@ test("a failed keeper is restarted after a pause, unless its watchdog may be arm
     stateFile(join(folder, "state")).save({ armed, expiring: false, since: "", bootId: "" });
   assert.equal(pauses("success"), false, "an orderly restart");
   assert.equal(pauses("exit-code"), true, "never armed");
-  save(true);
+  await save(true);
   assert.equal(pauses("timeout"), true, "armed in an earlier boot");
   writeFileSync(join(folder, "socket.proof"), "{}");
   assert.equal(pauses("signal"), false, "armed");
-  save(false);
+  await save(false);
   assert.equal(pauses("watchdog"), true, "disarmed");
   rmSync(join(folder, "state"));
   assert.equal(pauses("signal"), false, "unknown");

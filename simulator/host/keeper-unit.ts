@@ -104,7 +104,7 @@ export class KeeperUnit {
       store: this.#store(),
       state: {
         load: () => parsed<StoredState>(disk.read(STATE_PATH)),
-        save: (state) => disk.write(STATE_PATH, JSON.stringify(state)),
+        save: async (state) => disk.write(STATE_PATH, JSON.stringify(state)),
       },
       record: {
         load: () => this.#proof,

@@ -131,8 +131,8 @@ export class World {
   diskFails: "no" | "read" | "write" = "no";
   /** Number of state writes that succeed before the disk is full. */
   writesLeft = Number.POSITIVE_INFINITY;
-  /** How long a write of the state file takes. */
-  writeMs = 0;
+  /** Runs once, while the next write of the state file waits for the disk. */
+  duringWrite: (() => unknown) | undefined;
   record: Proof | undefined;
   systemd: "present" | "absent" = "present";
   readonly device = new FakeDevice(() => this.nowMs);
@@ -252,10 +252,12 @@ export class World {
         if (this.diskFails === "read") throw new Error("EIO");
         return this.disk;
       },
-      save: (state) => {
+      save: async (state) => {
+        const { duringWrite } = this;
+        this.duringWrite = undefined;
+        await duringWrite?.();
         if (this.diskFails === "write" || this.writesLeft === 0) throw new Error("ENOSPC");
         this.writesLeft -= 1;
-        this.nowMs += this.writeMs;
         this.disk = state;
       },
     };
