@@ -294,14 +294,18 @@ export function wasReportedAfterFence({ subject, world: { guests, recorder }, op
 }
 
 /**
- * Whether `at` may follow the agent's last read of its Lease for the start that is ending. From that read until the
- * guest runs, a host needs two round trips and the start itself. It makes no progress while it is frozen.
+ * Whether the guest's start was already past the agent's last read of its Lease at the time `at`. After that read, a
+ * start takes two round trips and the process's startup, plus any freeze of the host that interrupts it.
  */
-export function isDuringStart(at: number, { details, world: { nodes, scenario, time } }: Case): boolean {
-  const host = nodes.get(String(details.node));
-  const oneWayMs = scenario.cluster.apiLatencyMs + (host?.link.state.delayMs ?? 0);
-  const frozenMs = host?.freezes.reduce((sum, { from, until }) => sum + Math.max(0, until - Math.max(from, at)), 0);
-  return time.now - at - (frozenMs ?? 0) <= 4 * oneWayMs + START_MS;
+export function isDuringStart(at: number, { subject, details, world }: Case): boolean {
+  const host = world.nodes.get(String(details.node));
+  const oneWayMs = world.scenario.cluster.apiLatencyMs + (host?.link.state.delayMs ?? 0);
+  const begun = world.recorder.events.findLast(
+    (event) => event.kind === "start.begin" && event.subject === subject && event.at === details.node,
+  );
+  const freezes = host?.freezes.filter(({ from }) => from >= (begun?.t ?? Infinity) * 1000) ?? [];
+  const frozenMs = freezes.reduce((sum, { from, until }) => sum + Math.max(0, until - Math.max(from, at)), 0);
+  return world.time.now - at - frozenMs <= 4 * oneWayMs + START_MS;
 }
 
 /**

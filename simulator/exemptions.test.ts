@@ -149,13 +149,15 @@ test("a broken watchdog excuses only the writes since it should have fired", () 
   assert.deepEqual([0, 9000, 10_000].map(excuses), [false, false, true]);
 });
 
-test("a freeze extends a start's window only by the time since the Lease was deleted", () => {
+test("only a freeze that interrupts a start extends its window, by the time since the Lease was deleted", () => {
   const excuses = ([from, until]) =>
     EXEMPTIONS["lease-deleted-during-start"].applies({
+      subject: "s100",
       details: { node: "n1", deletedAt: 10_000 },
       ops: [{ op: "namespace.delete" }],
       world: {
         time: { now: 40_000 },
+        recorder: { events: [{ kind: "start.begin", subject: "s100", at: "n1", t: 4 }] },
         scenario: { cluster: { apiLatencyMs: 0 } },
         nodes: new Map([["n1", { link: { state: {} }, freezes: [{ from, until }] }]]),
       },
@@ -164,9 +166,10 @@ test("a freeze extends a start's window only by the time since the Lease was del
     [5_000, 40_000],
     [11_000, 40_000],
     [12_000, 40_000],
-    [0, 38_000],
+    [5_000, 38_000],
+    [3_000, 40_000],
   ];
-  assert.deepEqual(freezes.map(excuses), [true, true, false, false]);
+  assert.deepEqual(freezes.map(excuses), [true, true, false, false, false]);
 });
 
 test("a volume that a promotion lacks is excused only if a user removed it at that site since the promotion began", () => {

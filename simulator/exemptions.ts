@@ -3,7 +3,7 @@
  * guest, and names its section of the manual. Try to fix the product before widening one.
  */
 
-import { GUESTS, HA_RESOURCES, REPLICATION_JOBS } from "../crds/index.ts";
+import { CRM_HOLDER, GUESTS, HA_RESOURCES, REPLICATION_JOBS } from "../crds/index.ts";
 import { NAMESPACES } from "../lib/kube/index.ts";
 import { isAdopted, NAMESPACE } from "./cluster-objects.ts";
 import { eligibleNodes } from "./eligible-nodes.ts";
@@ -398,7 +398,7 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
     rules: /^guest\.started-without-lease/,
     because: "a restore of etcd replaced the Lease while the guest's process was starting",
     see: "how-to/disaster-recovery.md#etcd-was-restored",
-    applies: (failure) => isDuringStart(failure.health.restoredAt, failure),
+    applies: (failure) => failure.details.holder !== CRM_HOLDER && isDuringStart(failure.health.restoredAt, failure),
   },
   "lease-deleted-during-start": {
     rules: /^guest\.started-without-lease/,

@@ -259,9 +259,8 @@ export class LateFence {
     if (!lease || !this.#holdsLease(host) || Object.values(this.#obstacles(host)).includes(true)) return undefined;
     const waiting = this.#waiting(host.name);
     if (waiting.length > 0 && !waiting.some((name) => this.#isBound(name))) return undefined;
-    // Each resumption from a freeze restarts the CRM's deadline for fencing it,
-    // because the host may briefly report that it is still a corosync member.
-    // So does a recreated ClusterNode, which the CRM observes from the beginning.
+    // Each resumption from a freeze restarts the CRM's deadline for fencing the host, which may briefly report that it
+    // is still a corosync member. So does a recreated ClusterNode, which the CRM observes from the beginning.
     const { uid } = this.#world.api.peek(CLUSTER_NODES, { namespace: NAMESPACE, name: host.name })?.metadata ?? {};
     return `${majority.ground} ${uid} ${leaseHolder(lease)}/${leaseEpoch(lease)} ${host.freezes.length} ${this.#speaks(host)}`;
   }
