@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { describe as definitionOf } from "./definition.ts";
 import { forecastPromotion } from "./forecast.ts";
+import { tooOld } from "./preflight.ts";
 
 const NOW = "2026-01-01T12:00:00Z";
 const ROOT = { name: "root", storageName: "tank", size: "1Gi", replicate: true };
@@ -93,4 +94,10 @@ describe("the forecast of a promotion", () => {
     assert.equal(outcome, "Started");
     assert.match(warnings.join(), /2 replication jobs at the peer, and nodes for 1 here.*HAGroup "fast"/);
   });
+});
+
+it("disks without a data time pass only the limit for any age", () => {
+  const refusal = (seconds) => tooOld(undefined, seconds, Date.parse(NOW), Date.parse(NOW));
+  assert.match(refusal(86_400).message, /has no data time, so it counts as 315360000s old/);
+  assert.equal(refusal(315_360_000), undefined);
 });

@@ -27,7 +27,7 @@ import {
 import { holders } from "./standby.ts";
 import { haSpecHere, newGuest } from "./take-over.ts";
 
-/** The maximum of a Promotion's `acceptDataAgeSeconds`. This value also accepts a standby copy of unknown age. */
+/** Ten years: the `acceptDataAgeSeconds` that accepts a standby copy of unknown age. */
 const ANY_AGE_SECONDS = 315_360_000;
 
 /** Why the promotion must be refused. An offline host or link is no obstacle, because a Promotion waits for it. */

@@ -22,7 +22,7 @@ interface LrmAccess {
   readonly attempt: (what: string, effort: () => Promise<boolean>) => Promise<boolean>;
   /** Called when the time between two renewals of the node's Lease has exceeded the Lease's duration. */
   readonly onGap: () => void;
-  /** Whether the caches were reloaded since the last gap, which also restarts the check for an etcd restore. */
+  /** Whether the caches were reloaded since the last gap. A reload also restarts the check for an etcd restore. */
   readonly isListed: () => boolean;
 }
 
