@@ -258,9 +258,12 @@ describe("a disk whose write outlasts a proof of quorum", () => {
     assert.deepEqual([world.device.isActive, world.disk?.armed], [true, true]);
   });
 
-  test("petting continues while a disarming waits for it", async () => {
+  test("a disarming that waits for it pets, but reports no timeout to rely on", async () => {
     const world = await new World().armed();
-    world.duringWrite = async () => assert.deepEqual(await world.pingsOf(() => world.tick(2)), ["pet", "pet"]);
+    world.duringWrite = async () => {
+      assert.deepEqual(await world.pingsOf(() => world.tick(2)), ["pet", "pet"]);
+      assert.equal((await statusOf(world)).timeoutSeconds, undefined);
+    };
     assert.equal((await world.ask("disarm")).ok, true);
   });
 
@@ -272,6 +275,15 @@ describe("a disk whose write outlasts a proof of quorum", () => {
     };
     refused(await world.ask("disarm"), "ExpireOrdered");
     assert.deepEqual([(await expired).ok, world.device.isActive, world.disk?.expiring], [true, true, true]);
+  });
+
+  test("an order to expire survives a keeper that ends before the write", async () => {
+    const world = await new World().armed();
+    world.duringWrite = () => new Promise(() => {});
+    void world.ask("expire");
+    world.killKeeper();
+    world.startKeeper();
+    assert.deepEqual([await world.pingsOf(() => world.tick(3)), world.disk?.expiring], [[], false]);
   });
 
   test("arming is withdrawn if quorum is lost meanwhile, which is no fault of the device", async () => {

@@ -33,8 +33,8 @@ const REPEAT_LOG_MS = 10_000;
  * 1. A pet requires evidence that this host's guests cannot be recovered elsewhere: a proof of quorum no older than
  *    proofMaxAgeMilliseconds, or an accepted Lease renewal sent within leaseMaxAgeMilliseconds. Opening or configuring
  *    the device counts as a pet. Exiting does not pet while systemd holds the device.
- * 2. The armed and expiring states are on disk before they are confirmed, and survive restarts of the keeper. No write
- *    blocks the corosync queries or the petting: on a busy disk, a write outlasts a proof of quorum.
+ * 2. The armed and expiring states are on disk before their request succeeds, and survive restarts of the keeper.
+ *    No write blocks the corosync queries or the petting: on a busy disk, a write outlasts a proof of quorum.
  * 3. After `expire`, or if the host survived a deadline for its reset, nothing pets again in this boot.
  * 4. Arming is refused if the device's timeout exceeds the configured one.
  *
@@ -44,7 +44,7 @@ export class Keeper {
   readonly #parts: KeeperParts;
   readonly #watchdog: Watchdog;
   #state: StoredState;
-  /** The watchdog is closed, but the state file still records it as armed because a write failed. */
+  /** The watchdog is closed, but the state file still records it as armed: a write has failed or is pending. */
   #isDiskStale = false;
   #lastWrite: Promise<void> = Promise.resolve();
   /** The request that is changing the state. Only `expire` may overlap it. */
@@ -81,7 +81,8 @@ export class Keeper {
       const stored = state.load();
       // Even without a state file, the watchdog counts as armed if it is active and a keeper has petted it since boot.
       const isLeft = stored === undefined && last !== undefined && this.#watchdog.facts().active === true;
-      if (stored?.bootId === bootId) this.#state = stored;
+      // The last keeper may have ended before it could write that the host must reset.
+      if (stored?.bootId === bootId) this.#state = { ...stored, ...(last?.expiring && { expiring: true }) };
       else if (this.#watchdog.isOpen || isLeft) this.#assumeArmed("is gone", last);
       else if (stored?.armed === true)
         log.warn({ since: stored.since }, "the watchdog was last armed in an earlier boot, and is not armed");
@@ -167,6 +168,11 @@ export class Keeper {
     if (sentAtMs === undefined || !(sentAtMs <= this.#parts.nowMs()))
       throw new Refused("NotMyClock", "sentAtMs must be a time that this keeper gave, by the operation clock");
     this.#renewedAtMs = Math.max(sentAtMs, this.#renewedAtMs ?? sentAtMs);
+  }
+
+  /** Waits for pending writes of the state file. */
+  async flush(): Promise<void> {
+    await this.#lastWrite.catch(() => undefined);
   }
 
   get isArmed(): boolean {
@@ -363,7 +369,7 @@ export class Keeper {
     return {
       ok: true,
       // With an unreadable state file, an earlier keeper may have armed the watchdog. While a request arms or disarms
-      // it, the file may record it as armed, and the request's sender may have timed out.
+      // it, the file may record it as armed, so callers must not assume that it is disarmed.
       armed: armed || this.#unreadable !== undefined || this.#command === "arm" || this.#command === "disarm",
       expiring,
       ...(this.#state.outlived === true ? { outlived: true } : {}),
@@ -377,7 +383,8 @@ export class Keeper {
       ...(override === undefined ? {} : { overrideExpirationTime: override.expirationTime }),
       ...(armed ? { since } : {}),
       ...(identity === undefined ? {} : { identity }),
-      ...(timeoutSeconds === undefined ? {} : { timeoutSeconds }),
+      // Without a timeout, the agent does not rely on the watchdog. A disarming may close it at any moment.
+      ...(timeoutSeconds === undefined || this.#command === "disarm" ? {} : { timeoutSeconds }),
       ...(nowayout === undefined ? {} : { nowayout }),
       ...(this.#proofAtMs === undefined ? {} : { proofAgeMs: this.#ageMs(this.#proofAtMs) }),
       ...(petAtMs === undefined ? {} : { petAgeMs: this.#ageMs(petAtMs) }),

@@ -127,5 +127,6 @@ export async function main(args: string[]): Promise<void> {
     log.warn("ended while armed: the watchdog is not closed, and the host resets unless another keeper takes over");
   else log.info("keeper ended");
   server.close();
+  await keeper.flush();
   process.exit(0);
 }

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { pino } from "pino";
 import type { Clock } from "../../../lib/clock.ts";
+import { QuorateError } from "../../../lib/errors.ts";
 import { FakeHost } from "../../host/testing/fake-host.ts";
 import { endHost } from "./end-host.ts";
 import { answerShutdown, readShutdownRequest } from "./request.ts";
@@ -83,6 +84,21 @@ describe("the shutdown of a host", () => {
     await endHost(parts);
     assert.equal(seconds(), 30);
     assert.deepEqual(did, ["stop 2", "disarm"]);
+  });
+
+  it("waits for a busy keeper, but not forever", async () => {
+    for (const [busySeconds, wanted] of [
+      [40, ["stop 0", "disarm"]],
+      [Infinity, ["stop 0"]],
+    ]) {
+      const { parts, host, did, seconds } = world({});
+      using _ = host;
+      const { disarm } = parts.keeper;
+      const busy = new QuorateError({ class: "environment", reason: "Busy" }, "ask again");
+      parts.keeper.disarm = () => (seconds() < busySeconds ? Promise.reject(busy) : disarm());
+      await endHost(parts);
+      assert.deepEqual(did, wanted);
+    }
   });
 
   it("takes an agent that stopped answering for lost", async () => {

@@ -68,7 +68,8 @@ async function agentDone({ host, clock, guests, keeper }: EndHostParts, limitMs:
 }
 
 /** Disarms the watchdog if no guest runs. None can start later, since systemd starts no units during a shutdown. */
-async function closeWatchdog({ guests, keeper, log }: EndHostParts): Promise<void> {
+async function closeWatchdog(parts: EndHostParts): Promise<void> {
+  const { guests, keeper, log } = parts;
   try {
     if (!(await keeper.status()).armed) return;
     const left = await guests.running();
@@ -76,9 +77,22 @@ async function closeWatchdog({ guests, keeper, log }: EndHostParts): Promise<voi
       log.error({ guests: left }, "guests are left: the watchdog stays armed, and may reset this host");
       return;
     }
-    await keeper.disarm();
+    await disarm(parts);
     log.info("no guest is left: the watchdog is closed");
   } catch (error) {
     log.error({ reason: classify(error).reason }, `the watchdog stays as it is: ${classify(error).message}`);
+  }
+}
+
+/** Retries while the keeper is busy: on a slow disk, it may still be executing the agent's last request. */
+async function disarm({ keeper, clock }: EndHostParts): Promise<unknown> {
+  const deadline = clock.elapsedMs() + SILENT_MS;
+  for (;;) {
+    try {
+      return await keeper.disarm();
+    } catch (error) {
+      if (classify(error).reason !== "Busy" || clock.elapsedMs() > deadline) throw error;
+    }
+    await clock.sleep(POLL_MS);
   }
 }
