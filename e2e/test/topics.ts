@@ -149,6 +149,7 @@ export const SUITES: Readonly<Record<string, Readonly<Record<string, Topic>>>> =
     },
     deadlines: {
       isTimed: true,
+      only: ["agent/keeper/frozen-disk.host.test.ts"],
       also: [
         "agent/keeper/keeper.host.test.ts",
         "agent/keeper/contact.host.test.ts",
