@@ -1,6 +1,7 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { join } from "node:path";
+import { existsSync } from "node:fs";
+import { join, resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { buildImage } from "../../hack/image/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
@@ -47,6 +48,7 @@ Real hosts on this machine (Linux, root): complete Debian systems, with corosync
                                 what happens after a watchdog reset [reboot after 3]
   watchdog HOST                 print its watchdog's log, as JSON lines
   api pause|resume|stop|start   the external API server
+  etcd save|restore FILE        back up the external etcd, or restore it and restart the API server
   load-image [ARCHIVE]          put a container image into every host [built from this checkout]
   lockcheck FILE                exit status 1 when a guest was seen running twice on this witness disk
 
@@ -94,6 +96,7 @@ const COMMANDS: Record<string, Command> = {
     for (const event of onHost(host, values).watchdogEvents()) console.log(JSON.stringify(event));
   },
   api,
+  etcd,
   "load-image": async ([archive], values) => {
     const lab = openLab(values.name);
     await lab.loadImage(archive ?? (await buildImage()).archive);
@@ -223,6 +226,14 @@ async function api([action]: string[], values: Values): Promise<void> {
     start: () => controlPlane.startApiServer(),
   };
   await actions[oneOf(required(action, "pause, resume, stop or start"), Object.keys(actions), "api")]?.();
+}
+
+async function etcd([action, given]: string[], values: Values): Promise<void> {
+  const saves = oneOf(required(action, "save or restore"), ["save", "restore"], "etcd") === "save";
+  const file = resolve(required(given, "a file"));
+  if (!saves && !existsSync(file)) throw new TypeError(`${file} does not exist; make it with etcd save`);
+  const { controlPlane } = openLab(values.name);
+  await (saves ? controlPlane.saveStore(file) : controlPlane.restoreStore(file));
 }
 
 async function lockcheck([given]: string[], values: Values): Promise<void> {
