@@ -223,7 +223,9 @@ describe("a forced Migration after other commands", () => {
     };
     agentsSay({ [STORE_WENT_BACK_ANNOTATION]: "2026-01-01T00:00:05Z" });
     const restore = async () => findCondition(await world.get(CLUSTERS, "lab"), "StoreWentBack");
-    await world.until("a confirmation is needed", async () => /confirm-off n1$/.test((await restore())?.message));
+    await world.until("a confirmation is needed", async () =>
+      /confirm-off n1 -n \S+$/.test((await restore())?.message),
+    );
     assert.equal((await world.get(CLUSTER_NODES, "n1")).metadata.annotations?.[HOST_OFF_ANNOTATION], undefined);
     await confirmOff();
     await world.until("settled", async () => (await restore()).status === "False");

@@ -247,7 +247,7 @@ function describe(resource: HAResource, record: GuestRecord): string {
     case "Fence":
       return `node ${record.node} is lost; the guest starts elsewhere once that node is proven off: see status.fence of ClusterNode ${record.node}`;
     case "Recovery":
-      return `node ${record.forwarding?.failover.from ?? record.node} is fenced, or lacks its data; no other node is ready for the guest yet; see kubectl quorate why ${resource.metadata.name}`;
+      return `node ${record.forwarding?.failover.from ?? record.node} is fenced, or lacks its data; no other node is ready for the guest yet; see kubectl quorate why ${resource.metadata.name} -n ${resource.metadata.namespace}`;
     case "Migrate":
     case "Relocate":
       return `moving from ${record.node} to ${record.target ?? "?"}`;

@@ -23,7 +23,7 @@ export function storeWentBackWrite(
   record: StoreWentBackRecord | undefined,
   wall: string,
 ): Write | undefined {
-  const finding = found(record);
+  const finding = found(record, cluster.metadata.namespace);
   const before = findCondition(cluster, STORE_WENT_BACK);
   if (record === undefined && before === undefined) return undefined;
   if (before?.status === finding.status && before.message === finding.message) return undefined;
@@ -31,9 +31,11 @@ export function storeWentBackWrite(
   return applyStatus(CLUSTERS, { metadata: identityOf(cluster), status: { conditions } }, MANAGERS.haStore);
 }
 
-function found(record: StoreWentBackRecord | undefined): Finding {
+function found(record: StoreWentBackRecord | undefined, namespace: string | undefined): Finding {
   if (record === undefined)
     return { type: STORE_WENT_BACK, status: "False", reason: "Settled", message: "guest locations are reconciled" };
-  const message = `etcd was restored to an earlier state; nothing is started, moved or recovered, and running guests continue. Waiting: ${record.waitsFor}`;
+  // The CRM's step does not know the namespace, which the command needs.
+  const waitsFor = record.waitsFor?.replace(/confirm-off \S+$/, `$& -n ${namespace}`);
+  const message = `etcd was restored to an earlier state; nothing is started, moved or recovered, and running guests continue. Waiting: ${waitsFor}`;
   return { type: STORE_WENT_BACK, status: "True", reason: "Comparing", message };
 }

@@ -2,6 +2,7 @@ import {
   findCondition,
   findProblems,
   type HAResource,
+  isSettlingRestore,
   mayBeRunning,
   type Problem,
   parseShutdownRequest,
@@ -54,7 +55,10 @@ export function outOfDate(view: ClusterView): string | undefined {
   const silent = unnoticedSilences(view);
   if (silent.size === 0) return undefined;
   const silence = duration(Math.min(...silent.values()));
-  return `the status is out of date: no report from ${[...silent.keys()].join(", ")} for ${silence}, and no controller has noticed; check the hosts, the controllers and the clocks`;
+  const cause = isSettlingRestore(view.cluster)
+    ? "an etcd restore has not settled; see the Cluster's condition StoreWentBack"
+    : "no controller has noticed; check the hosts, the controllers and the clocks";
+  return `the status is out of date: no report from ${[...silent.keys()].join(", ")} for ${silence}, and ${cause}`;
 }
 
 /** Node -> for how long its agent has been silent, if it should have been marked as not ready by now. */

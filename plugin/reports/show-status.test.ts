@@ -75,6 +75,9 @@ web1.n2   100-2   web1    n1     n2   */5        41s   in 4m   Idle    -
     const later = { ...labView(NOW), nowMs: NOW + 70_000 };
     assert.match(statusOf(later, plain), /^WARNING: the status is out of date: no report from n1, n2, n3 for 71s/);
     assert.match(nodesOf(later), /out of date/);
+    const conditions = [{ type: "StoreWentBack", status: "True" }];
+    const restored = { ...later, cluster: { ...later.cluster, status: { ...later.cluster.status, conditions } } };
+    assert.match(nodesOf(restored), /for 71s, and an etcd restore has not settled/);
     assert.doesNotMatch(statusOf({ ...later, leases: undefined }, plain), /out of date/);
   });
 

@@ -553,7 +553,7 @@ describe("a guest on a host that joined after the backup of etcd and is cut off"
         world.time.at(at, () => waits.push(findCondition(world.api.all(CLUSTERS)[0], "StoreWentBack").message));
       const final = (await world.run()).find(({ kind }) => kind === "final");
       assert.deepEqual([world.recorder.violation, final.running_on], [undefined, "node1"]);
-      assert.match(waits.join("\n"), /node4 .* apply its ClusterNode again\n.* confirm-off node4$/);
+      assert.match(waits.join("\n"), /node4 .* apply its ClusterNode again\n.* confirm-off node4 -n \w+$/);
     });
 });
 

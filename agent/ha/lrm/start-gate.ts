@@ -160,7 +160,7 @@ export class StartGate {
     const { namespace, ledger } = this.#options;
     const { name } = guest.metadata;
     if (awaited.length > 0) {
-      const message = `Guest "${name}" waits for the agent of ${awaited.join(", ")}: if etcd was restored, only that host may know where the guest ran last, and have its newest data. Bring it back, or power it off and confirm that: kubectl quorate confirm-off ${awaited[0]} -n ${namespace}`;
+      const message = `Guest "${name}" waits for the agent of ${awaited.join(", ")}: if etcd was restored, only that host may know where the guest ran last, and have its newest data. If this lasts, bring it back, or power it off and confirm that: kubectl quorate confirm-off ${awaited[0]} -n ${namespace}`;
       throw new StartRefused("HostsNotHeard", message);
     }
     if (ledger.isAheadOf(guest) || leases.some(({ entries }) => isBehindLedger(guest, entries))) {
