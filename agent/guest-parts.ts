@@ -66,7 +66,7 @@ export interface GuestParts {
   readonly health: Pick<GuestHealth, "check">;
   readonly consoles?: Pick<ConsoleSessions, "run">;
   readonly snapshots: { run(signal: AbortSignal): Promise<void> };
-  readonly mirrors?: Pick<NodeMirrors, "run"> | undefined;
+  readonly mirrors?: Pick<NodeMirrors, "run" | "isStandby"> | undefined;
   readonly load: Pick<NodeLoad, "measure" | "usage">;
   readonly history?: Pick<NodeHistory, "record">;
   readonly guests: GuestWatch;

@@ -244,7 +244,7 @@ export class NodeAgent {
   #makeLrm(bootId: string): NodeLrm {
     const { clock, caches } = this.#context;
     const { corosync, keeper, ledger, shutdown, startup } = this.#parts.host;
-    const { guests, moves, owner, sync } = this.#parts.guest;
+    const { guests, mirrors, moves, owner, sync } = this.#parts.guest;
     const { membership, report } = this.#parts.cluster;
     return new NodeLrm(this.#context, {
       bootId,
@@ -257,7 +257,7 @@ export class NodeAgent {
       moves,
       observe: () => {
         this.#aliveAt = clock.elapsedMs();
-        return readInputs(this.#context, { corosync, keeper, guests, moves, shutdown, startup, membership });
+        return readInputs(this.#context, { corosync, keeper, guests, moves, mirrors, shutdown, startup, membership });
       },
       members: () => otherMembers(corosync.quorum, caches.nodes()),
       corosyncAnswers: () => corosync.quorum?.state === "Running",

@@ -25,6 +25,7 @@ export interface LrmInputSources {
   readonly keeper: KeeperSupervisor;
   readonly guests: GuestWatch;
   readonly moves?: LiveMigrations | undefined;
+  readonly mirrors?: { isStandby(guest: string): boolean | undefined } | undefined;
   readonly shutdown: ShutdownWatch;
   readonly startup: ClusterStartup;
   readonly membership: Pick<Membership, "hasLeft">;
@@ -32,7 +33,7 @@ export interface LrmInputSources {
 
 /** Collects what the LRM decides on: quorum, watchdog, guests and Cluster settings. Does no I/O. */
 export function readInputs({ node, caches }: NodeContext, parts: LrmInputSources): LrmInputs {
-  const { corosync, keeper, guests, moves, shutdown, startup, membership } = parts;
+  const { corosync, keeper, guests, moves, mirrors, shutdown, startup, membership } = parts;
   const cluster = caches.cluster();
   const self = caches.self();
   const { status: watchdog } = keeper;
@@ -71,9 +72,10 @@ export function readInputs({ node, caches }: NodeContext, parts: LrmInputSources
     ...(caches.isAdopted()
       ? {
           bound: [
-            ...boundHere(node, caches.guests(), isUnderHa, running, (name) => startup.resumes(name)).map((guest) =>
-              guests.isHeld(guest.id) ? { ...guest, isHeld: true } : guest,
-            ),
+            ...boundHere(node, caches.guests(), isUnderHa, running, (name) => startup.resumes(name))
+              // A standby refuses the start, so the guest would keep its place in the boot order forever.
+              .map((guest) => (guest.onBoot && mirrors?.isStandby(guest.id) ? { ...guest, onBoot: false } : guest))
+              .map((guest) => (guests.isHeld(guest.id) ? { ...guest, isHeld: true } : guest)),
             ...startup.remoteGuests(),
           ],
         }
