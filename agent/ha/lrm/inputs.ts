@@ -72,12 +72,12 @@ export function readInputs({ node, caches }: NodeContext, parts: LrmInputSources
     ...(caches.isAdopted()
       ? {
           bound: [
-            ...boundHere(node, caches.guests(), isUnderHa, running, (name) => startup.resumes(name))
-              // A standby refuses the start, so the guest would keep its place in the boot order forever.
-              .map((guest) => (guest.onBoot && mirrors?.isStandby(guest.id) ? { ...guest, onBoot: false } : guest))
-              .map((guest) => (guests.isHeld(guest.id) ? { ...guest, isHeld: true } : guest)),
+            ...boundHere(node, caches.guests(), isUnderHa, running, (name) => startup.resumes(name)).map((guest) =>
+              guests.isHeld(guest.id) ? { ...guest, isHeld: true } : guest,
+            ),
             ...startup.remoteGuests(),
-          ],
+            // A standby refuses starts, so its guests would hold up the boot order.
+          ].filter(({ id }) => !mirrors?.isStandby(id)),
         }
       : {}),
     disarmed:
