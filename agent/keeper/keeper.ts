@@ -383,7 +383,7 @@ export class Keeper {
       ...(override === undefined ? {} : { overrideExpirationTime: override.expirationTime }),
       ...(armed ? { since } : {}),
       ...(identity === undefined ? {} : { identity }),
-      // Without a timeout, the agent does not rely on the watchdog. A disarming may close it at any moment.
+      // Omit the timeout while disarming, so that the agent stops relying on a watchdog that may close at any moment.
       ...(timeoutSeconds === undefined || this.#command === "disarm" ? {} : { timeoutSeconds }),
       ...(nowayout === undefined ? {} : { nowayout }),
       ...(this.#proofAtMs === undefined ? {} : { proofAgeMs: this.#ageMs(this.#proofAtMs) }),

@@ -87,14 +87,15 @@ describe("the shutdown of a host", () => {
   });
 
   it("waits for a busy keeper, but not forever", async () => {
-    for (const [busySeconds, wanted] of [
-      [40, ["stop 0", "disarm"]],
-      [Infinity, ["stop 0"]],
+    for (const [reason, busySeconds, wanted] of [
+      ["Busy", 40, ["stop 0", "disarm"]],
+      ["KeeperUnreachable", 40, ["stop 0", "disarm"]],
+      ["Busy", Infinity, ["stop 0"]],
     ]) {
       const { parts, host, did, seconds } = world({});
       using _ = host;
       const { disarm } = parts.keeper;
-      const busy = new QuorateError({ class: "environment", reason: "Busy" }, "ask again");
+      const busy = new QuorateError({ class: "environment", reason }, "ask again");
       parts.keeper.disarm = () => (seconds() < busySeconds ? Promise.reject(busy) : disarm());
       await endHost(parts);
       assert.deepEqual(did, wanted);

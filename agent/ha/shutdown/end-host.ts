@@ -84,14 +84,14 @@ async function closeWatchdog(parts: EndHostParts): Promise<void> {
   }
 }
 
-/** Retries while the keeper is busy: on a slow disk, it may still be executing the agent's last request. */
+/** Retries for a slow disk: the keeper may be busy with the agent's last request, or answer this one too late. */
 async function disarm({ keeper, clock }: EndHostParts): Promise<unknown> {
   const deadline = clock.elapsedMs() + SILENT_MS;
   for (;;) {
     try {
       return await keeper.disarm();
     } catch (error) {
-      if (classify(error).reason !== "Busy" || clock.elapsedMs() > deadline) throw error;
+      if (!["Busy", "KeeperUnreachable"].includes(classify(error).reason) || clock.elapsedMs() > deadline) throw error;
     }
     await clock.sleep(POLL_MS);
   }
