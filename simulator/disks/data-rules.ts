@@ -215,7 +215,11 @@ export class DataRules implements DiskObserver {
       const [before, after] = [earlier, guest.volumes].map((ids) => disks.at(target).startable(ids));
       // Tolerate a copy whose volumes differ in age while a replication run is sending them one by one.
       const isSending = [...disks.transfers.streams].some(({ vmid, to }) => vmid === id.vmid && to === target);
-      return before !== undefined && (after === undefined || (after.content !== before.content && !isSending));
+      // An interrupted run leaves the same state. Its snapshot of this volume shows that it did not leave the volume out.
+      const own = disks.at(node).find(id)?.snapshots ?? [];
+      const wasInterrupted = own.some(({ name }) => name === before?.name);
+      const isOlder = after?.content !== before?.content && !isSending && !wasInterrupted;
+      return before !== undefined && (after === undefined || isOlder);
     };
     const lacking = api
       .all(REPLICATION_JOBS)
