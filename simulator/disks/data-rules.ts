@@ -34,6 +34,7 @@ import {
   manualLock,
   placedVolumes,
   REPLICATION_JOBS,
+  type ReplicationJob,
   syncJobOf,
 } from "../../crds/index.ts";
 import type { StoreWrite } from "../api/memory-api.ts";
@@ -211,21 +212,27 @@ export class DataRules implements DiskObserver {
     const { api, disks } = this.#world;
     this.#world.env("data.plug", { subject: guest.name, node, volume: id.volume });
     const earlier = guest.volumes.filter(({ volume }) => volume !== id.volume);
-    const setsBack = (target: string) => {
+    const setsBack = ({ status }: ReplicationJob) => {
+      const target = status?.targetNodeName ?? node;
       const [before, after] = [earlier, guest.volumes].map((ids) => disks.at(target).startable(ids));
       // Tolerate a copy whose volumes differ in age while a replication run is sending them one by one.
       const isSending = [...disks.transfers.streams].some(({ vmid, to }) => vmid === id.vmid && to === target);
-      // An interrupted run leaves the same state. Its snapshot of this volume shows that it did not leave the volume out.
-      const own = disks.at(node).find(id)?.snapshots ?? [];
-      const wasInterrupted = own.some(({ name }) => name === before?.name);
+      // Also tolerate an interrupted run, if both it and the last complete run included this volume.
+      const has = (host: string, snapshot: string | undefined) =>
+        disks
+          .at(host)
+          .find(id)
+          ?.snapshots.some(({ name }) => name === snapshot);
+      const last = status?.copies?.find(({ nodeName }) => nodeName === target)?.snapshotName;
+      const wasInterrupted = has(node, before?.name) && has(target, last);
       const isOlder = after?.content !== before?.content && !isSending && !wasInterrupted;
       return before !== undefined && (after === undefined || isOlder);
     };
     const lacking = api
       .all(REPLICATION_JOBS)
       .filter(({ metadata, spec }) => spec.guestName === guest.name && metadata.deletionTimestamp === undefined)
-      .map(({ status }) => status?.targetNodeName ?? node)
-      .filter(setsBack);
+      .filter(setsBack)
+      .map(({ status }) => status?.targetNodeName ?? node);
     const entry = this.#guestStatus(guest)?.volumes?.find(({ name }) => name === id.volume);
     const isEarly = lacking.length > 0 || entry === undefined || entry.unused === true;
     this.#judge.check("data.plugged-early", guest.name, isEarly && { node, volume: id.volume, lacking, entry });
