@@ -3,6 +3,8 @@ import {
   GUESTS,
   type Guest,
   type GuestMirror,
+  type GuestSpec,
+  type GuestVolume,
   HA_RESOURCES,
   type HAResource,
   INSTANCE_ID_ANNOTATION,
@@ -47,7 +49,8 @@ export function preparation(
   id: string,
 ): Write[] {
   const { metadata } = guest;
-  const change = { metadata: { uid: metadata.uid }, spec: replacing(guest.spec, definition.spec) };
+  const spec = withoutLeftovers(record, guest, definition.spec);
+  const change = { metadata: { uid: metadata.uid }, spec: replacing(guest.spec, spec) };
   return [
     patch(GUESTS, metadata, change, MANAGERS.mirrors),
     patch(
@@ -89,6 +92,18 @@ export function startRequest(site: Site, { metadata, spec }: Guest, id: string):
   if (site.resources.has(metadata.name) || !isOnDemand(spec.runStrategy ?? "Unset")) return [];
   const asked = { uid: metadata.uid, annotations: { [REQUEST_ANNOTATION]: `Start/${id}` } };
   return [patch(GUESTS, metadata, { metadata: asked }, MANAGERS.mirrors)];
+}
+
+/**
+ * Omits each volume that the promoted copy lacks, but that the guest has used at this site. The start would not create
+ * it empty: it would fail without the old disk, or use one with writes that an unplanned promotion has discarded.
+ */
+function withoutLeftovers(record: GuestMirror, guest: Guest, spec: GuestSpec): GuestSpec {
+  if (record.status?.promotedDataTime === undefined || spec.volumes === undefined) return spec;
+  const used = guest.status?.volumes?.flatMap(({ name, unused }) => (unused === true ? [] : name)) ?? [];
+  const isLeftover = ({ name, ifMissing }: GuestVolume) =>
+    ifMissing !== "CreateEmpty" && used.includes(name) && !heldOf(record)?.volumeNames?.includes(name);
+  return { ...spec, volumes: spec.volumes.filter((volume) => !isLeftover(volume)) };
 }
 
 /** A status patch that assigns the mirror's standby copy to the Guest, as if it had last run on the copy's node. */
