@@ -95,8 +95,8 @@ export function startRequest(site: Site, { metadata, spec }: Guest, id: string):
 }
 
 /**
- * Omits each volume that the promoted copy lacks, but that the guest has used at this site. The start would not create
- * it empty: it would fail without the old disk, or use one with writes that an unplanned promotion has discarded.
+ * Omits each volume that the promoted copy lacks, but that the guest has used at this site. A start would not recreate
+ * such a volume: it would fail, or attach a disk with writes that an unplanned promotion has discarded.
  */
 function withoutLeftovers(record: GuestMirror, guest: Guest, spec: GuestSpec): GuestSpec {
   if (record.status?.promotedDataTime === undefined || spec.volumes === undefined) return spec;
