@@ -22,6 +22,7 @@ import {
 } from "../../lib/kube/index.ts";
 import type { Logger } from "../../lib/log.ts";
 import { execute } from "../runtime/index.ts";
+import type { KnownCommands } from "./beginning.ts";
 import type { FenceConfirmation } from "./cluster-watch.ts";
 import { type ProvenFence, type StatusContext, writeOf } from "./effect-writes.ts";
 import { rebind } from "./guest-status.ts";
@@ -39,6 +40,7 @@ export interface ApplyContext extends StatusContext {
   /** Checks again, with freshly read Leases, that the node is proven to be off. */
   readonly confirmFence: (node: string, leases: readonly Lease[]) => FenceConfirmation;
   readonly fences: Map<string, ProvenFence>;
+  readonly commands: KnownCommands;
   readonly signal: AbortSignal;
 }
 
@@ -97,7 +99,9 @@ async function applyOne(effect: CrmEffect, objects: ClusterObjects, context: App
       if (effect.type === "setNodeOwner" && effect.forced) await requireSameLease(effect.from, objects, context);
       // Changing `Guest.status.nodeName` lets another node start the guest, so only the current leader may do it.
       if (effect.type === "setNodeOwner") requireMayAct(context);
-      await execute(client, write, { signal });
+      const version = (await execute(client, write, { signal }))?.metadata.resourceVersion;
+      if (effect.type === "setResource")
+        context.commands.set(effect.guest, { command: effect.record.command.uid, version });
       return false;
     }
   }

@@ -2,10 +2,11 @@
 
 import { type HAResource, resourcesOf } from "../../crds/index.ts";
 import { isEarlierVersion, type KubeObject } from "../../lib/kube/index.ts";
+import { named } from "../../lib/named.ts";
 import { disarmOf } from "./cluster-status.ts";
 import type { ClusterObjects } from "./objects.ts";
 import { guestRecordOf, nodeStateOf } from "./records.ts";
-import { type CrmState, initialCrmState, type Milliseconds } from "./step/index.ts";
+import { type CrmEffect, type CrmState, type CrmStepResult, initialCrmState, type Milliseconds } from "./step/index.ts";
 import { storeWentBackOf } from "./store-went-back.ts";
 
 /** The part of the CRM's state that no API object stores. It is carried over when the rest is reloaded. */
@@ -34,13 +35,10 @@ export function stateOnRecord(objects: ClusterObjects, remembered: VolatileState
   };
 }
 
-/** HAResource name -> its command UID and resourceVersion when the CRM last loaded its state from the API server. */
-export type InitialCommands = ReadonlyMap<
-  string,
-  { readonly command: string | undefined; readonly version: string | undefined }
->;
+/** HAResource name -> its command UID and resourceVersion when the CRM last loaded or wrote that command. */
+export type KnownCommands = Map<string, { readonly command: string | undefined; readonly version: string | undefined }>;
 
-export function initialCommands(resources: readonly HAResource[]): InitialCommands {
+export function initialCommands(resources: readonly HAResource[]): KnownCommands {
   return new Map(
     resources.map(({ metadata, status }) => [
       metadata.name,
@@ -50,17 +48,34 @@ export function initialCommands(resources: readonly HAResource[]): InitialComman
 }
 
 /**
- * Detects a previous leader's delayed write that arrived after this leader read the objects. The agent would then
- * execute a command that this leader does not know.
+ * Finds a previous leader's delayed writes that arrived after this leader read or wrote the objects. An agent would
+ * execute a command that this leader does not know, or has replaced.
  * @param own the prefix of this leader's command UIDs
+ * @returns `stale`, the guests for which this leader has made a later decision, and whether there are others
  */
-export function isOverwritten(begun: InitialCommands, resources: readonly HAResource[], own: string): boolean {
-  return resources.some(({ metadata, status }) => {
-    const before = begun.get(metadata.name);
-    const uid = status?.command?.uid;
-    if (before === undefined || uid === undefined || uid === before.command || uid.startsWith(`${own}.`)) return false;
-    return isEarlierVersion(before.version, metadata.resourceVersion);
+export function delayedWrites(
+  known: KnownCommands,
+  resources: readonly HAResource[],
+  own: string,
+): { readonly stale: readonly string[]; readonly hasUnknown: boolean } {
+  const isOwn = (uid: string | undefined) => uid?.startsWith(`${own}.`) === true;
+  const overwritten = resources.flatMap(({ metadata: { name, resourceVersion }, status }) => {
+    const [before, uid] = [known.get(name), status?.command?.uid];
+    if (before === undefined || uid === undefined || uid === before.command || isOwn(uid)) return [];
+    return isEarlierVersion(before.version, resourceVersion) ? name : [];
   });
+  const stale = overwritten.filter((name) => isOwn(known.get(name)?.command));
+  return { stale, hasUnknown: stale.length < overwritten.length };
+}
+
+/** Adds a write of each `stale` guest's record to the decisions, unless they have one. */
+export function withRewrites({ effects, state }: CrmStepResult, stale: readonly string[]): readonly CrmEffect[] {
+  const rewrites = stale.flatMap((guest): CrmEffect[] => {
+    const record = named(state.guests, guest);
+    const isWritten = effects.some((effect) => effect.type === "setResource" && effect.guest === guest);
+    return record === undefined || isWritten ? [] : [{ type: "setResource", guest, record }];
+  });
+  return [...effects, ...rewrites];
 }
 
 type Cached = Pick<ClusterObjects, "cluster" | "guests" | "resources">;

@@ -8,12 +8,13 @@ import { type Leadership, type Moment, wallAt } from "../runtime/index.ts";
 import { type ApplyContext, applyCrmEffects } from "./apply.ts";
 import { BackgroundWriter } from "./background-writer.ts";
 import {
+  delayedWrites,
   hasGoneBack,
-  type InitialCommands,
   initialCommands,
-  isOverwritten,
+  type KnownCommands,
   stateOnRecord,
   type VolatileState,
+  withRewrites,
 } from "./beginning.ts";
 import { unrecoverableNodes } from "./cluster-status.ts";
 import { ClusterWatch, observerInput } from "./cluster-watch.ts";
@@ -96,7 +97,7 @@ export class ClusterCrm {
   /** The prefix of this leader's command UIDs. It changes whenever the state is rebuilt. */
   #beginning = "";
   #spentResults: ReadonlyMap<string, string> = new Map();
-  #begun: InitialCommands = new Map();
+  #commands: KnownCommands = new Map();
   /** Since when this replica has been the leader with an uninterrupted connection to the API server. */
   #listensSince: Milliseconds = Number.NEGATIVE_INFINITY;
   #lastRound: Milliseconds = Number.NEGATIVE_INFINITY;
@@ -176,7 +177,7 @@ export class ClusterCrm {
     try {
       for (let step = 0; step < STEPS_A_ROUND; step += 1) {
         const stored = this.#options.objects();
-        if (stored && isOverwritten(this.#begun, resourcesOf(stored), this.#beginning)) this.#state = undefined;
+        if (stored && this.#delayedWrites(stored).hasUnknown) this.#state = undefined;
         if (this.#mustBegin(leadership.incarnation) && this.#waitsToBegin()) return;
         const read = await this.#reread(leadership);
         // After a fence, reread the DiskInventories: the cache may lack the fenced host's last replication run.
@@ -245,7 +246,8 @@ export class ClusterCrm {
     if (storeWentBack === undefined) this.#withdrawnFor.clear();
     // The withdrawal precedes the record of the etcd restore: a new leader that finds the record may not repeat it.
     const nodes = wentBack ? await this.#withdraw(view, signal) : objects.nodes;
-    const leasesChanged = await applyCrmEffects(result.effects, { ...objects, nodes }, context, (applied) =>
+    const effects = withRewrites(result, this.#delayedWrites(objects).stale);
+    const leasesChanged = await applyCrmEffects(effects, { ...objects, nodes }, context, (applied) =>
       this.#report(recordedEvents(before, result, applied), objects),
     );
     const fences = this.#fenceOrders.follow(objects, view, result.effects, { elapsedMs: now, wallMs });
@@ -274,6 +276,10 @@ export class ClusterCrm {
     }
     if (restMs === 0 || !isWritten || this.#fenceOrders.areOpen) return { leasesChanged };
     return { leasesChanged, rest: { until: this.#lastRound + restMs, check } };
+  }
+
+  #delayedWrites(objects: ClusterObjects) {
+    return delayedWrites(this.#commands, resourcesOf(objects), this.#beginning);
   }
 
   async #withdraw({ storeWentBack: signs = [] }: CrmView, signal: AbortSignal): Promise<ClusterObjects["nodes"]> {
@@ -366,6 +372,7 @@ export class ClusterCrm {
           clock.wallMs(),
         ),
       fences: this.#fences,
+      commands: this.#commands,
       word: (disarm) => ({ leader, disarm, awaited, unrecoverable, quorate: view.quorate }),
     };
   }
@@ -413,7 +420,7 @@ export class ClusterCrm {
     const { randomBytes = systemRandomBytes } = this.#options;
     this.#beginning = `${incarnation}-${randomBytes(6).toString("hex")}`;
     this.#spentResults = spentResults(resourcesOf(objects));
-    this.#begun = initialCommands(resourcesOf(objects));
+    this.#commands = initialCommands(resourcesOf(objects));
     return stateOnRecord(objects, this.#remembered, now);
   }
 }

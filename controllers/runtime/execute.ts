@@ -1,20 +1,21 @@
 import { API_VERSION, undeclaredFields, WRITERS } from "../../crds/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
-import { execute as executeAny, type KubeApi, type Write } from "../../lib/kube/index.ts";
+import { execute as executeAny, type KubeApi, type KubeObject, type Write } from "../../lib/kube/index.ts";
 
 /**
  * Executes a controller's write; all of them go through here. A write that `crds/writers.ts` does not declare is
  * refused as a bug, because it could overwrite a field that another component owns.
+ * @returns the object after a server-side apply
  * @throws ApiError, QuorateError WriteNotDeclared
  */
 export async function execute(
   client: KubeApi,
   write: Write,
   options: { readonly signal?: AbortSignal } = {},
-): Promise<void> {
+): Promise<KubeObject | undefined> {
   const problem = write.type.apiVersion === API_VERSION ? problemOf(write) : undefined;
   if (problem !== undefined) throw new QuorateError("WriteNotDeclared", `${problem}: add it to crds/writers.ts`);
-  await executeAny(client, write, options);
+  return executeAny(client, write, options);
 }
 
 function problemOf(write: Write): string | undefined {

@@ -116,10 +116,11 @@ export async function carryOut(work: Work, parts: WorkParts, signal: AbortSignal
       return;
     }
     case "ifRefused":
-      return execute(parts.client, work.write).catch((error: unknown) => {
+      await execute(parts.client, work.write).catch((error: unknown) => {
         if (!(error instanceof InvalidError || error instanceof ForbiddenError)) throw error;
         return carryOut(work.instead(error), parts, signal);
       });
+      return;
     case "fail":
       throw work.error;
     default:

@@ -91,13 +91,16 @@ export function remove(type: ResourceType, { metadata: { name, namespace, uid = 
 
 type Writer = Pick<KubeApi, "apply" | "applyStatus" | "mergePatch" | "create" | "replace" | "delete">;
 
-/** Performs a write of any kind. @throws ApiError */
-export async function execute(client: Writer, write: Write, options: CallOptions = {}): Promise<void> {
+/** Performs a write of any kind. @returns the object after a server-side apply. @throws ApiError */
+export async function execute(
+  client: Writer,
+  write: Write,
+  options: CallOptions = {},
+): Promise<KubeObject | undefined> {
   switch (write.verb) {
     case "apply":
     case "applyStatus":
-      await executeApply(client, write, options);
-      return;
+      return executeApply(client, write, options);
     case "patch": {
       const { type, key, change, manager, subresource } = write;
       const how = { ...options, fieldManager: manager, ...(subresource === undefined ? {} : { subresource }) };
