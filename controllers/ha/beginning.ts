@@ -51,29 +51,30 @@ export function initialCommands(resources: readonly HAResource[]): KnownCommands
  * Finds a previous leader's delayed writes that arrived after this leader read or wrote the objects. An agent would
  * execute a command that this leader does not know, or has replaced.
  * @param own the prefix of this leader's command UIDs
- * @returns `stale`, the guests for which this leader has made a later decision, and whether there are others
+ * @returns `stale`: the resources for which this leader has made a later decision. `hasUnknown`: another one was
+ * overwritten, so the state must be reloaded
  */
 export function delayedWrites(
   known: KnownCommands,
   resources: readonly HAResource[],
   own: string,
-): { readonly stale: readonly string[]; readonly hasUnknown: boolean } {
+): { readonly stale: readonly HAResource[]; readonly hasUnknown: boolean } {
   const isOwn = (uid: string | undefined) => uid?.startsWith(`${own}.`) === true;
-  const overwritten = resources.flatMap(({ metadata: { name, resourceVersion }, status }) => {
+  const overwritten = resources.filter(({ metadata: { name, resourceVersion }, status }) => {
     const [before, uid] = [known.get(name), status?.command?.uid];
-    if (before === undefined || uid === undefined || uid === before.command || isOwn(uid)) return [];
-    return isEarlierVersion(before.version, resourceVersion) ? name : [];
+    if (before === undefined || uid === undefined || uid === before.command || isOwn(uid)) return false;
+    return isEarlierVersion(before.version, resourceVersion);
   });
-  const stale = overwritten.filter((name) => isOwn(known.get(name)?.command));
+  const stale = overwritten.filter(({ metadata }) => isOwn(known.get(metadata.name)?.command));
   return { stale, hasUnknown: stale.length < overwritten.length };
 }
 
-/** Adds a write of each `stale` guest's record to the decisions, unless they have one. */
-export function withRewrites({ effects, state }: CrmStepResult, stale: readonly string[]): readonly CrmEffect[] {
-  const rewrites = stale.flatMap((guest): CrmEffect[] => {
+/** Adds a write of each `stale` resource's record, because `crmStep` writes only records that have changed. */
+export function withRewrites({ effects, state }: CrmStepResult, stale: readonly HAResource[]): readonly CrmEffect[] {
+  const rewrites = stale.flatMap(({ metadata: { name: guest, uid } }): CrmEffect[] => {
     const record = named(state.guests, guest);
     const isWritten = effects.some((effect) => effect.type === "setResource" && effect.guest === guest);
-    return record === undefined || isWritten ? [] : [{ type: "setResource", guest, record }];
+    return record === undefined || record.uid !== uid || isWritten ? [] : [{ type: "setResource", guest, record }];
   });
   return [...effects, ...rewrites];
 }
