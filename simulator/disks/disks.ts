@@ -367,8 +367,8 @@ export class Disks {
     if (guest === undefined) return;
     this.observer?.starts(guest, node);
     // A guest that starts paused does not write. What it lost was judged at this start, and must not count again.
-    if (this.sync.isHeld(name, node))
-      guest.newest = this.opened(name, node).startable(guest.volumes)?.content ?? guest.newest;
+    const data = this.sync.isHeld(name, node) ? this.opened(name, node).startable(guest.volumes) : undefined;
+    if (data !== undefined) guest.newest = data.content;
     this.#write(guest, node);
   }
 

@@ -14,6 +14,7 @@ import {
   RECOVERY_POINTS,
   REPLICATION_JOBS,
   type RecoveryPoint,
+  type ReplicationJob,
   syncInForce,
   syncJobOf,
 } from "../../crds/index.ts";
@@ -98,8 +99,13 @@ export class SyncRules {
 
   wrote({ name, newest }: Writer, node: string): void {
     this.#checkPause(name, newest, node);
-    const { status } = syncJobOf(name, this.#world.api.all(REPLICATION_JOBS)) ?? {};
-    if (status?.sourceNodeName === node && status.targetNodeName === node) this.#wroteOnTarget.add(name);
+    const jobs = this.#world.api.all(REPLICATION_JOBS);
+    const pauses = ({ spec }: ReplicationJob) => spec.guestName === name && spec.onTargetFailure === "Pause";
+    const chosen = syncJobOf(name, jobs);
+    // A job with `Continue` stands in for an idle one with `Pause`, which applies again after a failover.
+    const relevant = chosen && !pauses(chosen) ? [chosen, ...jobs.filter(pauses)] : [chosen];
+    const isIdle = relevant.some((job) => job?.status?.sourceNodeName === node && job.status.targetNodeName === node);
+    if (isIdle) this.#wroteOnTarget.add(name);
     else this.#wroteOnTarget.delete(name);
     if (!this.#recorded.has(name)) return;
     const record = syncInForce(this.#world.api.peek(GUESTS, { namespace: NAMESPACE, name }));
