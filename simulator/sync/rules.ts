@@ -36,7 +36,7 @@ export class SyncRules {
   readonly #recorded = new Map<string, string | undefined>();
   /** By guest: the version of its job with `Pause`, once that has been in sync. */
   readonly #promised = new Map<string, string | undefined>();
-  /** The guests whose last write was on their synchronous job's own target, where `Pause` has no effect. */
+  /** The guests whose last write was on the target of their synchronous job, or of the `Pause` job that it replaced. */
   readonly #wroteOnTarget = new Set<string>();
   #hasSessions = false;
 
@@ -100,12 +100,12 @@ export class SyncRules {
   wrote({ name, newest }: Writer, node: string): void {
     this.#checkPause(name, newest, node);
     const jobs = this.#world.api.all(REPLICATION_JOBS);
-    const pauses = ({ spec }: ReplicationJob) => spec.guestName === name && spec.onTargetFailure === "Pause";
+    const isIdle = (job?: ReplicationJob) => job?.status?.sourceNodeName === node && job.status.targetNodeName === node;
+    const pauses = (job?: ReplicationJob) => job?.spec.onTargetFailure === "Pause";
     const chosen = syncJobOf(name, jobs);
-    // A job with `Continue` stands in for an idle one with `Pause`, which applies again after a failover.
-    const relevant = chosen && !pauses(chosen) ? [chosen, ...jobs.filter(pauses)] : [chosen];
-    const isIdle = relevant.some((job) => job?.status?.sourceNodeName === node && job.status.targetNodeName === node);
-    if (isIdle) this.#wroteOnTarget.add(name);
+    // An idle `Pause` job pauses nothing, but a failover gives it a target before the launch is judged.
+    const rivals = jobs.filter((job) => job === chosen || isIdle(job)).map(({ status: _, ...job }) => job);
+    if (isIdle(chosen) || (!pauses(chosen) && pauses(syncJobOf(name, rivals)))) this.#wroteOnTarget.add(name);
     else this.#wroteOnTarget.delete(name);
     if (!this.#recorded.has(name)) return;
     const record = syncInForce(this.#world.api.peek(GUESTS, { namespace: NAMESPACE, name }));
