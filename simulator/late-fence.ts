@@ -257,12 +257,21 @@ export class LateFence {
   #ground(host: SimulatedNode, majority: { ground: string }): string | undefined {
     const lease = this.#lease(host);
     if (!lease || !this.#holdsLease(host) || Object.values(this.#obstacles(host)).includes(true)) return undefined;
+    if (this.#renewsByChance(host, lease)) return undefined;
     const waiting = this.#waiting(host.name);
     if (waiting.length > 0 && !waiting.some((name) => this.#isBound(name))) return undefined;
     // Each resumption from a freeze restarts the CRM's deadline for fencing the host, which may briefly report that it
     // is still a corosync member. So does a recreated ClusterNode, which the CRM observes from the beginning.
     const { uid } = this.#world.api.peek(CLUSTER_NODES, { namespace: NAMESPACE, name: host.name })?.metadata ?? {};
     return `${majority.ground} ${uid} ${leaseHolder(lease)}/${leaseEpoch(lease)} ${host.freezes.length} ${this.#speaks(host)}`;
+  }
+
+  /** Whether the host renews over a lossy or slow link. Its fence has no deadline then, because any renewal delays it. */
+  #renewsByChance({ name, bootId, power, isFrozen, agentRuns, link }: SimulatedNode, lease: Lease): boolean {
+    const { isolation } = this.#world.api.all(CLUSTERS)[0]?.spec.ha ?? {};
+    const tries =
+      power && !isFrozen && agentRuns && isolation !== "Reset" && leaseHolder(lease) === `${name}/${bootId}`;
+    return tries && !link.isGood && !link.state.cut && link.state.failing < 1;
   }
 
   /** Whether the host holds its Lease, from this boot or an earlier one. */
