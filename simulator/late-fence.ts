@@ -266,7 +266,10 @@ export class LateFence {
     return `${majority.ground} ${uid} ${leaseHolder(lease)}/${leaseEpoch(lease)} ${host.freezes.length} ${this.#speaks(host)}`;
   }
 
-  /** Whether the host renews over a lossy or slow link. Its fence has no deadline then, because any renewal delays it. */
+  /**
+   * Whether the host may still renew over a lossy or slow link. Each renewal postpones the fence, so no deadline
+   * applies. Under Reset, an isolated host stops renewing.
+   */
   #renewsByChance({ name, bootId, power, isFrozen, agentRuns, link }: SimulatedNode, lease: Lease): boolean {
     const { isolation } = this.#world.api.all(CLUSTERS)[0]?.spec.ha ?? {};
     const tries =
