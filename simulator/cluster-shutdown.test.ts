@@ -98,6 +98,15 @@ describe("a cluster shutdown", () => {
     assert.equal(played.offAt.length, 3);
   });
 
+  it("sends the last writes from a host that learns of it just before the limit", async () => {
+    const reach = (up: boolean) => ({ op: "api.reach", up, alone: true, nodes: ["n1"], controllers: false });
+    const crash = { op: "leader.crash", seconds: 100, standby: false };
+    const ops = { 24: [reach(false)], 25: [{ ...SHUTDOWN, seconds: 45 }], 40: [crash], 64: [reach(true)] };
+    const played = await play(ops, 80);
+    const [learned, stop] = played.since(64, /^(shutdown.requested|stop.begin)/).map(({ t }) => t);
+    assert.deepEqual([stop - learned < 1, played.offAt.length], [true, 3]);
+  });
+
   it("does not wait for a dead host", async () => {
     const played = await play(
       { 25: [{ op: "node.power", node: "n3", on: false }], 70: [SHUTDOWN], 100: on("n1", "n2") },

@@ -107,7 +107,9 @@ function endHost(plan: ShutdownPlan, world: World): readonly Change[] {
   const waitsFor = waitedFor(plan, world);
   const waited = now - (state.shutdownSince ?? now);
   const timeout = clusterGoesDown(world) ? CLUSTER_TIMEOUT : PLAN_TIMEOUTS[plan];
-  if (waitsFor > 0 && waited < timeout && now - contactAt < WITHOUT_CRM) return contactChanges;
+  const { waiting = [], isOverdue = false } = view.shutdown?.cluster ?? {};
+  // A host that learns of a cluster shutdown late needs the remaining time to replicate its guests' last writes.
+  if (waitsFor > 0 && !isOverdue && waited < timeout && now - contactAt < WITHOUT_CRM) return contactChanges;
 
   const given = { plan, guests: waitsFor, heard: hasContact };
   const givenUp: readonly Change[] =
@@ -115,7 +117,6 @@ function endHost(plan: ShutdownPlan, world: World): readonly Change[] {
       ? []
       : [{ events: [lrmEvent("shutdown.given-up", undefined, given)], state: { shutdownGivenUp: true } }];
   const stopping = stopGuests(world);
-  const { waiting = [], isOverdue = false } = view.shutdown?.cluster ?? {};
   const forced: readonly Change[] = isOverdue ? [{ effects: forceStops(Object.keys(view.work), world) }] : [];
   // A guest whose move or start has just ended is stopped in the next step.
   const pending = [...waiting, ...Object.keys(view.work).filter((id) => named(view.work, id)?.action !== "stop")];
