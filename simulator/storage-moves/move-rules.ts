@@ -110,7 +110,7 @@ export function leftOfMoves(world: Stage, lacksData: (guest: string) => boolean)
     const needsStop =
       guest.spec.machine === undefined || pausesWithoutTarget(guest, api.all(REPLICATION_JOBS), undefined);
     const waitsForStop = reason === "WaitingForStop" && needsStop && guests.runsOn(name, node);
-    // After a failover, a stopped guest's disks are copies until it starts.
+    // After a failover or an etcd restore, a stopped guest's disks are copies until it starts.
     const waitsForStart = reason === "Waiting" && disks.at(node).startable(writer.volumes)?.name !== undefined;
     if (isMoving(guest) && !waitsForStop && !waitsForStart)
       return [{ node, what: `storage move of ${name}: ${reason}` }];

@@ -139,6 +139,18 @@ if (LONG)
   });
 
 if (LONG)
+  test("a move waits for a start if an etcd restore returns a stopped guest to a copy", async () => {
+    const steps = {
+      12: op("service.want", { state: "stopped" }),
+      25: { op: "store.backup" },
+      26: move(),
+      36: op("service.move", { target: "node3", mode: "restart" }),
+      60: { op: "store.restore" },
+    };
+    assert.deepEqual(starts(await play(steps, 110, { run_strategy: "Always" })), ["node1"]);
+  });
+
+if (LONG)
   test("the first copies of a move that an etcd restore erased are removed", async () => {
     const [lost, restore] = [at("last", power("node1", false)), { op: "store.restore" }];
     const steps = {

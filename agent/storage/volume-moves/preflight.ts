@@ -5,7 +5,7 @@ import { guestDefinition } from "../../guests/drivers/index.ts";
 import { requireNoRestore } from "../../protection/snapshots/index.ts";
 import { isUserId, type VolumeState } from "../drivers/index.ts";
 import type { DiskPair } from "./disk-copier.ts";
-import type { MoveView } from "./obstacles.ts";
+import { type MoveView, waiting } from "./obstacles.ts";
 import { driverOf, type MoveParts } from "./parts.ts";
 
 const MIB = 2 ** 20;
@@ -54,8 +54,13 @@ export async function checkedSources(parts: MoveParts, view: MoveView, moves: Mo
 export async function sourceOf(parts: MoveParts, { cluster, guest }: MoveView, pair: DiskPair): Promise<Source> {
   const { from, to } = pair;
   const [state] = await driverOf(parts, from).inspect([from]);
-  if (state?.exists !== true || state.replicaOf !== undefined)
+  if (state?.exists !== true)
     throw new QuorateError("DataMissing", `${cannot(pair)}: its disk is not on ${parts.node}; start the guest once`);
+  // An etcd restore can return a stopped guest to a node that has a copy of its disks.
+  if (state.replicaOf !== undefined) {
+    const { reason, message } = waiting(`volume "${from.volume}" is a copy on ${parts.node}; start the guest once`);
+    throw new QuorateError({ class: "transient", reason }, message);
+  }
   const snapshots = state.versions.filter(({ job, holds }) => isUserId(job) && holds > 0).map(({ name }) => name);
   const [source, target] = [from, to].map((ref) => cluster.spec.storages?.find(({ name }) => name === ref.storage));
   if (snapshots.length === 0 || (source && target && keepsSnapshots(source, target))) return { pair, state, snapshots };
