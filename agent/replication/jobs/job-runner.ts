@@ -106,7 +106,7 @@ export class JobRunner {
     for (const job of due.sort((a, b) => dueSince(a) - dueSince(b))) {
       const guest = this.#sourceOf(job);
       const kind = job.status?.lastSyncTime === undefined ? "Full" : "Incremental";
-      const isFree = slots.isFree(kind);
+      const isFree = slots.isFree(kind, targetOf(job));
       const lock = guest && isFree ? locks.tryAcquire(job.spec.guestName, lockOf(job), signal) : undefined;
       if (guest && lock) void this.#start(job, guest, lock, kind);
       if (!isFree) waiting += 1;
@@ -166,7 +166,7 @@ export class JobRunner {
   }
 
   #start(job: ReplicationJob, guest: Guest, lock: GuestLock, kind: TransferKind, onRecorded?: () => void) {
-    const slot = this.#options.slots.tryTake(kind);
+    const slot = this.#options.slots.tryTake(kind, targetOf(job));
     const isFinalSync = kind === "Final";
     // Manual and cron-scheduled replication runs take a snapshot even of unchanged disks; retention relies on that.
     const skipsUnchanged =

@@ -107,6 +107,7 @@ export class Sender {
       // The last mirror run before a planned promotion or a host shutdown ignores the limit on parallel transfers.
       const isUrgent = phase === "Sending" || (this.#parts.shutdown.requested && this.awaitsFinalSync(name));
       const kind = isUrgent ? "Final" : sent === undefined ? "Full" : "Incremental";
+      const target = `ClusterPeer/${mirror.spec.peerName}`;
       const peerState = [
         peer?.role,
         peer?.phase,
@@ -122,12 +123,12 @@ export class Sender {
         peerState,
         this.#done.get(name)?.beganMs,
       ]);
-      if (why === undefined || !slots.isFree(kind) || !this.#tasks.isDue(name, fingerprint)) continue;
+      if (why === undefined || !slots.isFree(kind, target) || !this.#tasks.isDue(name, fingerprint)) continue;
       if (!this.#last.has(name) && replication.mayBeOutdated(name)) continue;
       if (kind === "Full" && locks.isHeld(name, "MigrationMemory")) continue;
       const lock = locks.tryAcquire(name, { operation: "Mirror" });
       if (lock === undefined) continue;
-      const slot = slots.tryTake(kind);
+      const slot = slots.tryTake(kind, target);
       this.#begunWith.set(name, mirror);
       this.#tasks.start(name, fingerprint, (signal, failures) =>
         this.#run(mirror, guest, why, { signal: AbortSignal.any([signal, lock.signal]), failures })

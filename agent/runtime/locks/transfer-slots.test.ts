@@ -17,6 +17,18 @@ it("keeps the limit for all kinds together, and never delays a final sync", () =
   ]);
 });
 
+it("keeps the last slot from a target that has all incremental runs, if there are other targets", () => {
+  const admits = (limit: number, ...targets: string[]) => {
+    const slots = new TransferSlots(() => limit);
+    slots.tryTake("Full", "n3")?.release();
+    return targets.map((target) => slots.tryTake("Incremental", target) !== undefined);
+  };
+  assert.deepEqual(admits(3, "n2", "n2", "n2", "n3"), [true, true, false, true]);
+  assert.deepEqual(admits(3, "n2", "n3", "n2", "n3"), [true, true, true, false]);
+  assert.deepEqual(admits(3, "n3", "n3", "n3"), [true, true, true]);
+  assert.deepEqual(admits(1, "n2", "n3"), [true, false]);
+});
+
 it("leaves a slot to incremental runs", () => {
   assert.deepEqual(admitted(3, "Migration", "Migration", "Migration", "Full", "Incremental"), [
     true,

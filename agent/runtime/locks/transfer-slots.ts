@@ -9,7 +9,9 @@ export interface TransferSlot extends Disposable {
 /** Limits the concurrent outgoing transfers of this node, across jobs, mirrors and migrations. */
 export class TransferSlots {
   readonly #limit: () => number;
-  readonly #taken = new Set<{ readonly kind: TransferKind }>();
+  readonly #taken = new Set<{ readonly kind: TransferKind; readonly target: string | undefined }>();
+  /** The nodes and peers to which this agent has replicated. */
+  readonly #targets = new Set<string>();
   /** One callback per transfer that waits in `take`. These get a freed slot before the callbacks of `subscribe`. */
   readonly #waiting = new Set<() => void>();
   readonly #schedulers = new Set<() => void>();
@@ -19,12 +21,13 @@ export class TransferSlots {
     this.#limit = limit;
   }
 
-  tryTake(kind: TransferKind): TransferSlot | undefined {
-    return this.isFree(kind) ? this.#add(kind) : undefined;
+  tryTake(kind: TransferKind, target?: string): TransferSlot | undefined {
+    return this.isFree(kind, target) ? this.#add(kind, target) : undefined;
   }
 
-  #add(kind: TransferKind): TransferSlot {
-    const entry = { kind };
+  #add(kind: TransferKind, target?: string): TransferSlot {
+    const entry = { kind, target };
+    if (target !== undefined) this.#targets.add(target);
     this.#taken.add(entry);
     const release = () => void (this.#taken.delete(entry) && this.#offer());
     return { release, [Symbol.dispose]: release };
@@ -57,16 +60,24 @@ export class TransferSlots {
   /**
    * Whether a transfer of this kind may start.
    * - `Full` and `Migration` take long, so they leave one slot for incremental replication.
+   * - The incremental runs to one `target` leave the last slot to the others, because its link may be slow.
    * - One `Incremental` may exceed the slot limit while a migration runs.
    * - `Final`, which sends a stopped guest's last writes, may always start.
    */
-  isFree(kind: TransferKind): boolean {
+  isFree(kind: TransferKind, target?: string): boolean {
     const count = (of: TransferKind) => [...this.#taken].filter((entry) => entry.kind === of).length;
     const [limit, migrations] = [this.#limit(), count("Migration")];
     const [hasFree, forLong] = [this.#taken.size < limit, Math.max(1, limit - 1)];
-    if (kind === "Incremental") return hasFree || (migrations > 0 && count(kind) === 0);
+    if (kind === "Incremental" && count(kind) === 0) return hasFree || migrations > 0;
+    if (kind === "Incremental") return this.#taken.size < limit - Number(this.#hasAllRuns(target));
     if (kind === "Full") return hasFree && migrations + count(kind) < forLong;
     return kind === "Final" || (hasFree && migrations < forLong);
+  }
+
+  /** Whether all incremental runs go to this target, although there are others. */
+  #hasAllRuns(target: string | undefined): boolean {
+    const runs = [...this.#taken].filter(({ kind }) => kind === "Incremental");
+    return target !== undefined && this.#targets.size > 1 && runs.every((run) => run.target === target);
   }
 
   #offer(): void {
