@@ -581,7 +581,7 @@ spec:
                       minimum: 1
                       maximum: 64
                       default: 4
-                      description: Runs that a host sends at once, for jobs, mirrors and migrations together. Default 4. Of the other jobs that are due, the one that has waited longest comes next. Final syncs, a migration that has waited 30 s, and one incremental run beside migrations may exceed it.
+                      description: Runs that a host sends at once, for jobs, mirrors and migrations together. Default 4. Of the other jobs that are due, the one that has waited longest comes next, but several runs to one target leave the last slot to other targets. Final syncs, a migration that has waited 30 s, and one incremental run beside migrations may exceed it.
                     hostBandwidth:
                       type: string
                       minLength: 1

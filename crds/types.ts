@@ -314,8 +314,8 @@ export interface GuestIdRange {
 export interface ClusterReplication {
   /**
    * Runs that a host sends at once, for jobs, mirrors and migrations together. Default 4. Of the other jobs that are
-   * due, the one that has waited longest comes next. Final syncs, a migration that has waited 30 s, and one incremental
-   * run beside migrations may exceed it.
+   * due, the one that has waited longest comes next, but several runs to one target leave the last slot to other
+   * targets. Final syncs, a migration that has waited 30 s, and one incremental run beside migrations may exceed it.
    */
   maxParallelRuns: number;
   /**

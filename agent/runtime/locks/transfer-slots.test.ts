@@ -26,6 +26,7 @@ it("keeps the last slot from a target that has all incremental runs, if there ar
   assert.deepEqual(admits(3, "n2", "n2", "n2", "n3"), [true, true, false, true]);
   assert.deepEqual(admits(3, "n2", "n3", "n2", "n3"), [true, true, true, false]);
   assert.deepEqual(admits(3, "n3", "n3", "n3"), [true, true, true]);
+  assert.deepEqual(admits(2, "n2", "n2"), [true, true]);
   assert.deepEqual(admits(1, "n2", "n3"), [true, false]);
 });
 

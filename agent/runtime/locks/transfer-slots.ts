@@ -60,7 +60,7 @@ export class TransferSlots {
   /**
    * Whether a transfer of this kind may start.
    * - `Full` and `Migration` take long, so they leave one slot for incremental replication.
-   * - The incremental runs to one `target` leave the last slot to the others, because its link may be slow.
+   * - Several incremental runs to one `target` leave the last slot to the others, because its link may be slow.
    * - One `Incremental` may exceed the slot limit while a migration runs.
    * - `Final`, which sends a stopped guest's last writes, may always start.
    */
@@ -74,10 +74,11 @@ export class TransferSlots {
     return kind === "Final" || (hasFree && migrations < forLong);
   }
 
-  /** Whether all incremental runs go to this target, although there are others. */
+  /** Whether several incremental runs are active and all go to this target, although there are other targets. */
   #hasAllRuns(target: string | undefined): boolean {
     const runs = [...this.#taken].filter(({ kind }) => kind === "Incremental");
-    return target !== undefined && this.#targets.size > 1 && runs.every((run) => run.target === target);
+    const hasRivals = target !== undefined && this.#targets.size > 1;
+    return hasRivals && runs.length > 1 && runs.every((run) => run.target === target);
   }
 
   #offer(): void {
