@@ -43,6 +43,7 @@ import { nodesByAffinity } from "../eligible-nodes.ts";
 import { KNOWN_MS, ROUNDED_MS } from "../exemption-causes.ts";
 import type { Judge } from "../judge.ts";
 import { interruptedRestore } from "../protection/operations.ts";
+import type { SimEvent } from "../recorder.ts";
 import type { Op } from "../scenario.ts";
 import type { Stage } from "../stage.ts";
 import { UsableCopies } from "../storage-moves/move-rules.ts";
@@ -261,16 +262,20 @@ export class DataRules implements DiskObserver {
     if (this.#migrated.has(metadata.uid)) return;
     this.#migrated.add(metadata.uid);
     const { guestName, targetNodeName: node } = spec;
-    const { api, clock, disks, guests, nodes, time } = this.#world;
+    const { api, clock, disks, guests, nodes, recorder, time } = this.#world;
     if (status?.sourceNodeName === node || this.#world.isAtPeer(guestName)) return;
     // The promotion decides which data are the newest, and is judged when it ends.
     const { phase } = api.peek(GUEST_MIRRORS, { namespace: NAMESPACE, name: guestName })?.status ?? {};
     if (phase === "Promoting") return;
     const guest = disks.writers.get(guestName);
     if (guest === undefined || !nodes.has(node)) return;
-    // The report can be late. If the guest has run on the target and left again, each of its starts was judged.
+    // The report can be late. If the guest has run on the target, its start there was judged. Since then, it may have
+    // left, or a user may have replaced the target's pool.
     const ranAgoMs = time.now - guests.lastRanAt(guestName, node);
-    if (guest.lastNode !== node && ranAgoMs < clock.wallMs() - Date.parse(status?.startTime ?? "") - ROUNDED_MS) return;
+    const hasRun = ranAgoMs < clock.wallMs() - Date.parse(status?.startTime ?? "") - ROUNDED_MS;
+    const isEmptied = ({ t, kind, cmd }: SimEvent) =>
+      kind === "inject" && (cmd as Op).empty === true && (cmd as Op).node === node && t * 1000 >= time.now - ranAgoMs;
+    if (hasRun && (guest.lastNode !== node || recorder.events.some(isEmptied))) return;
     const contentOn = (host = "") => disks.at(host).startable(guest.volumes)?.content;
     // An etcd restore can erase the mirror of a guest that ran last at the peer. A move then sends what its source has.
     const ranAtPeer = phase === undefined && !nodes.has(guest.lastNode ?? node);
