@@ -22,6 +22,7 @@ import {
 } from "../../storage/drivers/index.ts";
 import type { Retention } from "./cleanup-plan.ts";
 import { conflictsToSetAside } from "./conflicting-copies.ts";
+import { withoutPartialRun } from "./partial-run.ts";
 import { type ConflictReason, epochOn, newestCompleteSet, planVolume, type VolumePlan } from "./planner.ts";
 import type { ReplicationParts, ReplicationRequest, ReplicationResult, ReplicationSuccess } from "./request.ts";
 import { RunLog } from "./run-log.ts";
@@ -270,6 +271,7 @@ class Run {
   /** Plans each volume's transfer, without changing anything. Throws if a copy conflicts with the guest's disk. */
   #plan(here: readonly VolumeState[], there: readonly VolumeState[]): VolumeRun[] {
     const { volumes, target, settings, mirror } = this.#request;
+    const plannable = withoutPartialRun(here, there);
     const planned: VolumeRun[] = [];
     const conflicts: Extract<VolumePlan, { kind: "conflict" }>[] = [];
     volumes.forEach((ref, i) => {
@@ -280,7 +282,7 @@ class Run {
       if (source.replicaOf !== undefined && mirror === undefined)
         throw new QuorateError("TargetNotReady", `${volumeName(ref)} is a copy here, and is not sent`);
       const intermediates = mirror === undefined ? undefined : [];
-      const plan = planVolume(source, copy, this.#others, settings?.existingSnapshots, intermediates);
+      const plan = planVolume(plannable[i] ?? source, copy, this.#others, settings?.existingSnapshots, intermediates);
       // Postpone a full send to the peer site while the guest migrates live. The guest's new node would lack the sent
       // snapshot, so it could not continue the mirror incrementally.
       if (plan.kind === "full" && mirror !== undefined && this.#parts.isMigrating?.())

@@ -1,0 +1,32 @@
+/** Keeps a former source's recovery points whole if its last run reached only some volumes before a failover. Pure. */
+import type { Snapshot, VolumeState } from "../../storage/drivers/index.ts";
+import { baseOf, planVolume } from "./planner.ts";
+
+/**
+ * The disks for planning a run, without the snapshots of such a partial run. A start from synchronous clones leaves
+ * these in the disk's history, although the guest lacks their writes. With one as its base, the former source would
+ * overwrite those writes instead of keeping them beside the other volumes' recovery points.
+ */
+export function withoutPartialRun(disks: readonly VolumeState[], targets: readonly VolumeState[]): VolumeState[] {
+  const abandoned = new Set(targets.flatMap((target, i) => abandonedOn(target, disks[i])));
+  return disks.map((disk, i) => {
+    const target = targets[i];
+    if (target === undefined || target.replicaOf !== undefined) return disk;
+    const isUsable = ({ id, name }: Snapshot) => !abandoned.has(name) || !target.versions.some((one) => one.id === id);
+    const earlier = {
+      ...disk,
+      versions: disk.versions.filter(isUsable),
+      cursors: disk.cursors?.filter(isUsable) ?? [],
+    };
+    const hasSameEnd = baseOf(earlier, target)?.id === baseOf(disk, target)?.id;
+    return hasSameEnd || abandonedOn(target, earlier).length === 0 ? disk : earlier;
+  });
+}
+
+/** The names of the snapshots that a former source's disk is about to lose to a recovery point. */
+function abandonedOn(target: VolumeState, disk: VolumeState | undefined): string[] {
+  const plan = disk && target.exists && target.replicaOf === undefined ? planVolume(disk, target) : undefined;
+  if (plan?.kind !== "incremental" || plan.beyond !== "Keep") return [];
+  const { order = Infinity } = target.versions.find(({ id }) => id === plan.base.id) ?? {};
+  return target.versions.flatMap((snapshot) => (snapshot.order > order ? snapshot.name : []));
+}
