@@ -3,9 +3,9 @@ import type { Snapshot, VolumeState } from "../../storage/drivers/index.ts";
 import { baseOf, planVolume } from "./planner.ts";
 
 /**
- * The disks for planning a run, without the snapshots of such a partial run. A start from synchronous clones leaves
- * these in the disk's history, although the guest lacks their writes. With one as its base, the former source would
- * overwrite those writes instead of keeping them beside the other volumes' recovery points.
+ * Returns the disks without the snapshots of a run that reached only some volumes. A start from synchronous clones
+ * leaves these in the disk's history, although the guest lacks their writes. With one as its base, the former source
+ * would overwrite those writes instead of keeping them beside the other volumes' recovery points.
  */
 export function withoutPartialRun(disks: readonly VolumeState[], targets: readonly VolumeState[]): VolumeState[] {
   const abandoned = new Set(targets.flatMap((target, i) => abandonedOn(target, disks[i])));
@@ -18,12 +18,12 @@ export function withoutPartialRun(disks: readonly VolumeState[], targets: readon
       versions: disk.versions.filter(isUsable),
       cursors: disk.cursors?.filter(isUsable) ?? [],
     };
-    const hasSameEnd = baseOf(earlier, target)?.id === baseOf(disk, target)?.id;
-    return hasSameEnd || abandonedOn(target, earlier).length === 0 ? disk : earlier;
+    const hasSameBase = baseOf(earlier, target)?.id === baseOf(disk, target)?.id;
+    return hasSameBase || abandonedOn(target, earlier).length === 0 ? disk : earlier;
   });
 }
 
-/** The names of the snapshots that a former source's disk is about to lose to a recovery point. */
+/** The names of the snapshots that a former source's disk will move to a recovery point. */
 function abandonedOn(target: VolumeState, disk: VolumeState | undefined): string[] {
   const plan = disk && target.exists && target.replicaOf === undefined ? planVolume(disk, target) : undefined;
   if (plan?.kind !== "incremental" || plan.beyond !== "Keep") return [];
