@@ -145,11 +145,14 @@ function withBaseFirst(
   const ofFirst = usable.filter(({ nodeName }) => nodeName === nodes[0]);
   const mirrored = usable.filter(({ mirrorEpoch }) => mirrorEpoch !== undefined);
   // Each host numbers the runs that it receives, and clocks can jump, so both must agree. Within a run, the nodes
-  // that report are compared by their reports, because inventories lag.
+  // that report are compared by their reports, because inventories lag. A former primary that does not report has the
+  // disks from which the peer got its base.
   const isOutdated = ({ run = Infinity, dataTime = "" }: MirroredDisk) =>
     mirrored.some(
       ({ role, nodeName, run: other = 0, dataTime: time = "" }) =>
-        role === "Copy" && time > dataTime && (other > run || (other === run && !entryOf(nodeName))),
+        (role === "Copy" || (role === "Own" && !entryOf(nodeName))) &&
+        time > dataTime &&
+        (other > run || (other === run && !entryOf(nodeName))),
     );
   const isBase = (disk: MirroredDisk) => mirrored.includes(disk) && !isOutdated(disk);
   // A job's interrupted first transfer leaves snapshots too. Ignore the mirror's own snapshots, because the inventory
