@@ -125,7 +125,11 @@ export function holders(
       a.localeCompare(b),
   );
   const isFixed = isUrgent || last !== undefined || isConverting(entryOf(ranked[0] ?? ""));
-  const chosen = (isFixed ? ranked : withBaseFirst(ranked, disks, entryOf)).slice(0, copies);
+  // A chosen node would not find other own disks, and so would be dropped and chosen again forever.
+  const isFound = ({ role, vmid, volume, storageName }: MirroredDisk) =>
+    role !== "Own" ||
+    (vmid === record.status?.vmid && volumes.some((one) => one.name === volume && one.storageName === storageName));
+  const chosen = (isFixed ? ranked : withBaseFirst(ranked, disks.filter(isFound), entryOf)).slice(0, copies);
   for (const node of chosen) if (!had.includes(node)) load.set(node, (load.get(node) ?? 0) + 1);
   return chosen.length > 0 ? chosen : [...had];
 }
@@ -145,8 +149,8 @@ function withBaseFirst(
   const ofFirst = usable.filter(({ nodeName }) => nodeName === nodes[0]);
   const mirrored = usable.filter(({ mirrorEpoch }) => mirrorEpoch !== undefined);
   // Each host numbers the runs that it receives, and clocks can jump, so both must agree. Within a run, the nodes
-  // that report are compared by their reports, because inventories lag. A former primary that does not report has the
-  // disks from which the peer got its base.
+  // that report are compared by their reports, because inventories lag. Own disks count if their node has no entry,
+  // because it converts them only once it is chosen.
   const isOutdated = ({ run = Infinity, dataTime = "" }: MirroredDisk) =>
     mirrored.some(
       ({ role, nodeName, run: other = 0, dataTime: time = "" }) =>
