@@ -1,8 +1,14 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { applyConfig, CONF_PATH } from "../../agent/cluster/corosync/config-file.ts";
+import { CONF_PATH } from "../../agent/cluster/corosync/config-file.ts";
 import { type Quorum, readQuorum } from "../../agent/cluster/corosync/quorum.ts";
-import { makeRing, type RingNode, ringUnavailable, until } from "../../agent/cluster/corosync/testing/ring.ts";
+import {
+  applyWhenSettled,
+  makeRing,
+  type RingNode,
+  ringUnavailable,
+  until,
+} from "../../agent/cluster/corosync/testing/ring.ts";
 import { systemClock } from "../../lib/clock.ts";
 import { readForeignCluster } from "./import-conf.ts";
 import { renderCorosync } from "./render.ts";
@@ -94,7 +100,7 @@ describe("a ring that others configured is taken over while it runs", { skip: ri
       })();
       for (const { host, id } of nodes) {
         const wanted = { conf, version: 1, nodeId: id * 10, authkey: ring.authkey };
-        assert.deepEqual(await applyConfig(host, wanted), { outcome: "Loaded", version: 1 });
+        assert.deepEqual(await applyWhenSettled(host, wanted), { outcome: "Loaded", version: 1 });
       }
       // Longer than corosync needs to take a host for lost.
       await systemClock.sleep(6000);
@@ -140,7 +146,7 @@ describe("a ring that others configured is taken over while it runs", { skip: ri
     const conf = renderCorosync(readForeignCluster(knet).config, 1);
     for (const { host, id } of nodes) {
       const wanted = { conf, version: 1, nodeId: id * 10, authkey: ring.authkey };
-      assert.deepEqual(await applyConfig(host, wanted), { outcome: "Loaded", version: 1 });
+      assert.deepEqual(await applyWhenSettled(host, wanted), { outcome: "Loaded", version: 1 });
     }
   });
 });

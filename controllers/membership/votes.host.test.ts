@@ -1,9 +1,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { applyConfig } from "../../agent/cluster/corosync/config-file.ts";
 import { recalculateQuorum } from "../../agent/cluster/corosync/needed-votes.ts";
 import { readQuorum } from "../../agent/cluster/corosync/quorum.ts";
-import { makeRing, type RingNode, ringUnavailable, until } from "../../agent/cluster/corosync/testing/ring.ts";
+import {
+  applyWhenSettled,
+  makeRing,
+  type RingNode,
+  ringUnavailable,
+  until,
+} from "../../agent/cluster/corosync/testing/ring.ts";
 import { renderCorosync } from "./render.ts";
 
 /** The first host has one vote. */
@@ -47,7 +52,7 @@ test("the second host gains and loses its vote, whichever host loads that first"
     for (const votes of [1, 0]) {
       version += 1;
       for (const { host, id } of order) {
-        const { outcome } = await applyConfig(host, { conf: confOf(version, votes), version, nodeId: id });
+        const { outcome } = await applyWhenSettled(host, { conf: confOf(version, votes), version, nodeId: id });
         assert.equal(outcome, "Loaded");
       }
       await untilQuorate(1 + votes);
@@ -73,7 +78,7 @@ test("a host that began a cluster before the last one was ready gets its quorum 
     await write();
     early.start();
   };
-  assert.equal((await applyConfig(early.host, { conf, version: 2, nodeId: 1, restart })).outcome, "Restarted");
+  assert.equal((await applyWhenSettled(early.host, { conf, version: 2, nodeId: 1, restart })).outcome, "Restarted");
   for (const node of [second, late]) {
     await node.configure(conf);
     node.start();

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
 import { processLog } from "../../../lib/log.ts";
-import { applyConfig, BACKUP_PATH, CONF_PATH } from "./config-file.ts";
+import { BACKUP_PATH, CONF_PATH } from "./config-file.ts";
 import { type Quorum, readQuorum } from "./quorum.ts";
 import { QuorumWatch } from "./quorum-watch.ts";
 import { readStatus } from "./status.ts";
-import { makeRing, type Ring, type RingNode, ringUnavailable, until } from "./testing/ring.ts";
+import { applyWhenSettled, makeRing, type Ring, type RingNode, ringUnavailable, until } from "./testing/ring.ts";
 
 const TIMEOUT_MS = 60_000;
 
@@ -48,7 +48,7 @@ describe("a ring of real corosyncs", { skip: ringUnavailable() }, () => {
     assert.equal((await ask(n1)).state, "Stopped");
     for (const node of ring.nodes) {
       const wanted = { conf: ring.config(1, [1, 2, 3]), version: 1, nodeId: node.id, authkey: ring.authkey };
-      assert.deepEqual(await applyConfig(node.host, wanted), { outcome: "Written", version: 1 });
+      assert.deepEqual(await applyWhenSettled(node.host, wanted), { outcome: "Written", version: 1 });
       node.start();
     }
     await untilVotes(3, n1, n2, n3);
@@ -128,17 +128,17 @@ describe("a ring of real corosyncs", { skip: ringUnavailable() }, () => {
   test("a fourth node is added live: the members first, the new node last", async () => {
     const conf = ring.config(2, [1, 2, 3, 4]);
     for (const { host, id } of [n1, n2, n3]) {
-      assert.deepEqual(await applyConfig(host, { conf, version: 2, nodeId: id, authkey: ring.authkey }), {
+      assert.deepEqual(await applyWhenSettled(host, { conf, version: 2, nodeId: id, authkey: ring.authkey }), {
         outcome: "Loaded",
         version: 2,
       });
-      assert.deepEqual(await applyConfig(host, { conf, version: 2, nodeId: id, authkey: ring.authkey }), {
+      assert.deepEqual(await applyWhenSettled(host, { conf, version: 2, nodeId: id, authkey: ring.authkey }), {
         outcome: "Unchanged",
         version: 2,
       });
     }
     const n4 = await ring.addNode();
-    await applyConfig(n4.host, { conf, version: 2, nodeId: 4, authkey: ring.authkey });
+    await applyWhenSettled(n4.host, { conf, version: 2, nodeId: 4, authkey: ring.authkey });
     n4.start();
     await untilVotes(4, n1, n4);
   });
@@ -146,7 +146,7 @@ describe("a ring of real corosyncs", { skip: ringUnavailable() }, () => {
   test("a configuration that corosync rejects is rolled back, and the ring is unchanged", async () => {
     const before = String(await n1.host.readFile(CONF_PATH));
     const conf = ring.config(3, [1, 2, 3, 4]).replace("    ring1_addr: 10.9.1.4\n", "");
-    await assert.rejects(applyConfig(n1.host, { conf, version: 3, nodeId: 1 }), {
+    await assert.rejects(applyWhenSettled(n1.host, { conf, version: 3, nodeId: 1 }), {
       reason: "ConfigNotLoaded",
       message: /did not take config_version 3.*config_version 2 was put back and runs/,
     });
@@ -155,7 +155,7 @@ describe("a ring of real corosyncs", { skip: ringUnavailable() }, () => {
     await untilVotes(4, n1, n2, n3);
   });
 
-  test("a frozen corosync is Unresponsive within the time-out, on the watch too, and nothing is written under it", async () => {
+  test("a frozen corosync is Unresponsive within the time-out, on the watch too, and nothing is written under it", async (t) => {
     const states: string[] = [];
     const watch = new QuorumWatch({
       ask: async (options) => ({ quorum: await readQuorum(n2.host, options), ageMs: 0 }),
@@ -165,11 +165,12 @@ describe("a ring of real corosyncs", { skip: ringUnavailable() }, () => {
       onChange: ({ quorum }) => states.push(quorum.state),
     });
     watch.start();
+    t.after(() => watch.stop());
     await until("the watch sees it running", async () => states.includes("Running"));
     n2.signal("SIGSTOP");
     assert.equal((await readQuorum(n2.host, { timeoutMs: 1000 })).state, "Unresponsive");
     await until("the watch sees it frozen", async () => states.at(-1) === "Unresponsive");
-    await assert.rejects(applyConfig(n2.host, { conf: ring.config(4, [1, 2, 3, 4]), version: 4, nodeId: 2 }), {
+    await assert.rejects(applyWhenSettled(n2.host, { conf: ring.config(4, [1, 2, 3, 4]), version: 4, nodeId: 2 }), {
       reason: "NodeNotQuorate",
     });
     assert.equal(
@@ -179,11 +180,10 @@ describe("a ring of real corosyncs", { skip: ringUnavailable() }, () => {
     );
     n2.signal("SIGCONT");
     await until("the watch sees it running again", async () => states.at(-1) === "Running");
-    await watch.stop();
     await untilVotes(4, n1, n2);
   });
 
-  test("both sides detect a partition, and the side without quorum changes nothing", async () => {
+  test("both sides detect a partition, and the side without quorum changes nothing", async (t) => {
     const reports: boolean[] = [];
     const watch = new QuorumWatch({
       ask: async (options) => ({ quorum: await readQuorum(n3.host, options), ageMs: 0 }),
@@ -191,16 +191,16 @@ describe("a ring of real corosyncs", { skip: ringUnavailable() }, () => {
       onChange: ({ quorum }) => reports.push(quorum.state === "Running" && quorum.quorate),
     });
     watch.start();
+    t.after(() => watch.stop());
     await until("the watch on n3 sees quorum", async () => reports.at(-1) === true);
     n3.link("down");
     await until("the watch on n3 sees the loss of quorum", async () => reports.at(-1) === false);
     await untilVotes(3, n1, n2);
     const wanted = { conf: ring.config(5, [1, 2, 3, 4]), version: 5, nodeId: 3 };
-    await assert.rejects(applyConfig(n3.host, wanted), { reason: "NodeNotQuorate", message: /not quorate/ });
+    await assert.rejects(applyWhenSettled(n3.host, wanted), { reason: "NodeNotQuorate", message: /not quorate/ });
     assert.match(String(await n3.host.readFile(CONF_PATH)), /config_version: 2$/m);
     n3.link("up");
     await until("the watch on n3 sees quorum again", async () => reports.at(-1) === true);
-    await watch.stop();
     await untilVotes(4, n1, n2, n3);
   });
 });

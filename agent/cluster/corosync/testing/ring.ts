@@ -3,6 +3,7 @@ import { once } from "node:events";
 import { existsSync, readFileSync } from "node:fs";
 import { systemClock } from "../../../../lib/clock.ts";
 import { type Host, podHost } from "../../../host/index.ts";
+import { type AppliedConfig, applyConfig, type WantedConfig } from "../config-file.ts";
 
 /**
  * A real corosync ring on this machine, for tests: each node is a set of unnamed namespaces, two links of veth pairs
@@ -89,6 +90,17 @@ export async function until(
     await systemClock.sleep(150);
   }
   return systemClock.elapsedMs() - started;
+}
+
+/** Retries as the agent does, because corosync refuses a reload while the members of a new ring synchronize. */
+export async function applyWhenSettled(host: Host, wanted: WantedConfig): Promise<AppliedConfig> {
+  for (const deadline = systemClock.elapsedMs() + 60_000; ; await systemClock.sleep(150)) {
+    try {
+      return await applyConfig(host, wanted);
+    } catch (error) {
+      if (systemClock.elapsedMs() > deadline || !String(error).includes("CS_ERR_TRY_AGAIN")) throw error;
+    }
+  }
 }
 
 async function makeNode(
