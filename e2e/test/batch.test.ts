@@ -13,7 +13,7 @@ import { identifyProcess, processLives } from "../tools/index.ts";
 const source = (path) => JSON.stringify(import.meta.resolve(path));
 
 /** A runner of one test file with this text, and with a cache of its own. */
-function runner(t, testFile) {
+function runner(t, testFile, stallMs = 3_600_000) {
   const folder = mkdtempSync(join(tmpdir(), "quorate-batch-"));
   const file = join(folder, "fixture.test.mjs");
   writeFileSync(file, testFile);
@@ -21,7 +21,7 @@ function runner(t, testFile) {
     import { runBatch } from ${source("./batch.ts")};
     import { stopOnSignal } from ${source("./interrupt.ts")};
     stopOnSignal(async () => console.log("finished"));
-    const { rows } = await runBatch({ name: "fixture", files: [${JSON.stringify(file)}], concurrency: 1, isQuiet: true });
+    const { rows } = await runBatch({ name: "fixture", files: [${JSON.stringify(file)}], concurrency: 1, stallMs: ${stallMs}, isQuiet: true });
     console.log(JSON.stringify(rows.map(({ name, outcome, reason }) => [name, outcome, reason ?? ""])));`;
   const { NODE_TEST_CONTEXT: _, ...env } = process.env;
   const child = spawn(process.execPath, ["--input-type=module", "-e", script], {
@@ -95,3 +95,13 @@ test("a skipped suite is counted, with its reason", async (t) => {
     ["a lab", "skipped", "needs root"],
   ]);
 });
+
+for (const [how, file] of Object.entries({
+  "does not exit": "setInterval(() => {}, 1000);",
+  "leaves a process with its output": `import { execSync } from "node:child_process";
+    execSync("setsid sleep 600 &", { stdio: "inherit" });`,
+}))
+  test(`a batch fails, instead of waiting forever, if a file ${how}`, async (t) => {
+    const rows = JSON.parse((await runner(t, file, 2000).output).trim().split("\n").at(-1));
+    assert.deepEqual(rows.at(-1), ["fixture", "failed", "no test ended for 2 s, so the running files were killed"]);
+  });

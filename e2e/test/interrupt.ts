@@ -8,8 +8,11 @@ import { constants } from "node:os";
 import { labsHeldBy, tearDown, waitFor } from "../lab/index.ts";
 
 const MARK = `TEST_RUN_${randomUUID().replaceAll("-", "")}`;
-/** The environment that marks a process, and all that it starts, as part of this run. */
-export const RUN_MARK = { [MARK]: "1" };
+
+/** The environment that marks a process, and all that it starts, as part of a batch of this run. */
+export function markOf(batch: string): Record<string, string> {
+  return { [MARK]: batch };
+}
 
 let stopping: Promise<never> | undefined;
 
@@ -33,20 +36,29 @@ export async function unlessInterrupted(): Promise<void> {
   await stopping;
 }
 
+/** Stops what a batch has started. Its runner survives, to report the killed files and start the remaining ones. */
+export function stopFilesOf(batch: string, runner: number | undefined): Promise<void> {
+  return killWithLabs(ownProcesses(batch).filter((pid) => pid !== runner));
+}
+
 async function stopProcesses(): Promise<void> {
-  const pids = ownProcesses();
+  await killWithLabs(ownProcesses());
+  await waitFor(() => kill(ownProcesses()) === 0, 30_000, "the processes of the tests to end");
+}
+
+async function killWithLabs(pids: readonly number[]): Promise<void> {
   const labs = labsHeldBy(pids);
   kill(pids);
   // The hosts of a lab have their own environment, and may be frozen.
   for (const name of labs) await tearDown(name);
-  await waitFor(() => kill(ownProcesses()) === 0, 30_000, "the processes of the tests to end");
 }
 
-/** The processes with `RUN_MARK`, and their descendants, which may have replaced their environment. */
-function ownProcesses(): number[] {
+/** The processes with a mark, and their descendants, which may have replaced their environment. */
+function ownProcesses(batch?: string): number[] {
+  const mark = batch === undefined ? `${MARK}=` : `${MARK}=${batch}\0`;
   const all = readdirSync("/proc").map(Number).filter(Number.isInteger);
   const children = Map.groupBy(all, (pid) => Number(/^PPid:\s*(\d+)/m.exec(readProc(pid, "status"))?.[1]));
-  const own = new Set(all.filter((pid) => readProc(pid, "environ").includes(`${MARK}=`)));
+  const own = new Set(all.filter((pid) => readProc(pid, "environ").includes(mark)));
   for (const pid of own) for (const child of children.get(pid) ?? []) own.add(child);
   return [...own];
 }

@@ -21,6 +21,8 @@ import { type Group, groupOf, isInMakeTest, TIERS, tierOf } from "./tiers.ts";
 import { SUITES } from "./topics.ts";
 
 const CONCURRENCY: Readonly<Record<Group, number>> = { pure: 2, unit: 1, api: 3, model: 1, host: 2, lab: 1 };
+/** Far above what one test needs on a loaded machine, even if it first builds its programs. */
+const STALL_MS = { short: 30 * 60_000, long: 90 * 60_000 };
 
 async function runTiers(asked: readonly string[]): Promise<boolean> {
   const unknown = asked.filter((name) => !TIERS.some((tier) => tier === name));
@@ -31,7 +33,7 @@ async function runTiers(asked: readonly string[]): Promise<boolean> {
   const together = (names: readonly Group[], isBackground = false) => {
     const run = async (name: Group, index: number) => {
       const batch = { name, concurrency: CONCURRENCY[name], isBackground, isQuiet: isBackground || index > 0 };
-      ended.set(name, await runBatch({ ...batch, files: bundled(groups.get(name) ?? []) }));
+      ended.set(name, await runBatch({ ...batch, stallMs: STALL_MS.short, files: bundled(groups.get(name) ?? []) }));
     };
     return Promise.all(names.filter((name) => asked.length === 0 || groups.has(name)).map(run));
   };
@@ -62,7 +64,14 @@ async function runLong(words: readonly string[]): Promise<boolean> {
   const checkout: Checkout = {
     revision,
     run: ({ id, file, env }, isQuiet) =>
-      runBatch({ name: `long-${id.replaceAll(/[/ ]/g, "-")}`, files: [file], concurrency: 1, env, isQuiet }),
+      runBatch({
+        name: `long-${id.replaceAll(/[/ ]/g, "-")}`,
+        files: [file],
+        concurrency: 1,
+        stallMs: STALL_MS.long,
+        env,
+        isQuiet,
+      }),
     record: (run) => {
       recordRun(run);
       runs.set(run.id, run);
