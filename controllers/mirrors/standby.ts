@@ -6,7 +6,6 @@ import {
   type GuestMirror,
   isBeingRemoved,
   type MirroredVolume,
-  type MirrorVolumes,
   rankOf,
 } from "../../crds/index.ts";
 import { classify } from "../../lib/errors.ts";
@@ -125,11 +124,7 @@ export function holders(
       a.localeCompare(b),
   );
   const isFixed = isUrgent || last !== undefined || isConverting(entryOf(ranked[0] ?? ""));
-  // A chosen node would not find other own disks, and so would be dropped and chosen again forever.
-  const isFound = ({ role, vmid, volume, storageName }: MirroredDisk) =>
-    role !== "Own" ||
-    (vmid === record.status?.vmid && volumes.some((one) => one.name === volume && one.storageName === storageName));
-  const chosen = (isFixed ? ranked : withBaseFirst(ranked, disks.filter(isFound), entryOf)).slice(0, copies);
+  const chosen = (isFixed ? ranked : withBaseFirst(ranked, disks, record, volumes)).slice(0, copies);
   for (const node of chosen) if (!had.includes(node)) load.set(node, (load.get(node) ?? 0) + 1);
   return chosen.length > 0 ? chosen : [...had];
 }
@@ -138,14 +133,20 @@ export function holders(
  * Replaces the first node if its copy predates the mirror, or a later run that another node has received. The peer
  * cannot send to a copy with which it shares no snapshot.
  * @param disks newest first
- * @param entryOf a node's report in the GuestMirror. An etcd restore can erase the entry of a former receiver.
  */
 function withBaseFirst(
   nodes: readonly string[],
   disks: readonly MirroredDisk[],
-  entryOf: (node: string) => MirrorVolumes | undefined,
+  { status }: GuestMirror,
+  volumes: readonly MirroredVolume[],
 ): readonly string[] {
-  const usable = disks.filter(({ role, nodeName }) => role !== "Branch" && nodes.includes(nodeName));
+  // An etcd restore can erase the entry of a former receiver.
+  const entryOf = (node: string) => status?.nodes?.find(({ name }) => name === node);
+  // A chosen node would not find other own disks, and so would be dropped and chosen again forever.
+  const isFound = ({ role, vmid, volume, storageName }: MirroredDisk) =>
+    role !== "Own" ||
+    (vmid === status?.vmid && volumes.some((one) => one.name === volume && one.storageName === storageName));
+  const usable = disks.filter((disk) => disk.role !== "Branch" && nodes.includes(disk.nodeName) && isFound(disk));
   const ofFirst = usable.filter(({ nodeName }) => nodeName === nodes[0]);
   const mirrored = usable.filter(({ mirrorEpoch }) => mirrorEpoch !== undefined);
   // Each host numbers the runs that it receives, and clocks can jump, so both must agree. Within a run, the nodes

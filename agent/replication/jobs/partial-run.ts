@@ -1,6 +1,6 @@
 /** Keeps a former source's recovery points whole if its last run reached only some volumes before a failover. Pure. */
 import type { Snapshot, VolumeState } from "../../storage/drivers/index.ts";
-import { baseOf, planVolume } from "./planner.ts";
+import { after, baseOf, planVolume } from "./planner.ts";
 
 /**
  * Returns the disks without the snapshots of a run that reached only some volumes. A start from synchronous clones
@@ -11,7 +11,7 @@ export function withoutPartialRun(disks: readonly VolumeState[], targets: readon
   const abandoned = new Set(targets.flatMap((target, i) => abandonedOn(target, disks[i])));
   return disks.map((disk, i) => {
     const target = targets[i];
-    if (target === undefined || target.replicaOf !== undefined) return disk;
+    if (abandoned.size === 0 || target === undefined || target.replicaOf !== undefined) return disk;
     const isUsable = ({ id, name }: Snapshot) => !abandoned.has(name) || !target.versions.some((one) => one.id === id);
     const earlier = {
       ...disk,
@@ -27,6 +27,5 @@ export function withoutPartialRun(disks: readonly VolumeState[], targets: readon
 function abandonedOn(target: VolumeState, disk: VolumeState | undefined): string[] {
   const plan = disk && target.exists && target.replicaOf === undefined ? planVolume(disk, target) : undefined;
   if (plan?.kind !== "incremental" || plan.beyond !== "Keep") return [];
-  const { order = Infinity } = target.versions.find(({ id }) => id === plan.base.id) ?? {};
-  return target.versions.flatMap((snapshot) => (snapshot.order > order ? snapshot.name : []));
+  return after(target.versions, plan.base).map(({ name }) => name);
 }

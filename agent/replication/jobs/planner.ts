@@ -321,7 +321,7 @@ export function newestCommon(source: readonly Snapshot[], target: readonly Snaps
   return inOrder(source).findLast((snapshot) => onTarget.has(snapshot.id));
 }
 
-function after(snapshots: readonly Snapshot[], base: Snapshot): Snapshot[] {
+export function after(snapshots: readonly Snapshot[], base: Snapshot): Snapshot[] {
   const here = snapshots.find((snapshot) => snapshot.id === base.id);
   return here === undefined ? [] : inOrder(snapshots).filter((snapshot) => snapshot.order > here.order);
 }

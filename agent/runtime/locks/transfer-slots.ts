@@ -6,10 +6,15 @@ export interface TransferSlot extends Disposable {
   readonly release: () => void;
 }
 
+interface Transfer {
+  readonly kind: TransferKind;
+  readonly target: string | undefined;
+}
+
 /** Limits the concurrent outgoing transfers of this node, across jobs, mirrors and migrations. */
 export class TransferSlots {
   readonly #limit: () => number;
-  readonly #taken = new Set<{ readonly kind: TransferKind; readonly target: string | undefined }>();
+  readonly #taken = new Set<Transfer>();
   /** The nodes and peers to which this agent has replicated. */
   readonly #targets = new Set<string>();
   /** One callback per transfer that waits in `take`. These get a freed slot before the callbacks of `subscribe`. */
@@ -65,7 +70,7 @@ export class TransferSlots {
    * - `Final`, which sends a stopped guest's last writes, may always start.
    */
   isFree(kind: TransferKind, target?: string): boolean {
-    const count = (of: TransferKind) => [...this.#taken].filter((entry) => entry.kind === of).length;
+    const count = (of: TransferKind) => this.#active(of).length;
     const [limit, migrations] = [this.#limit(), count("Migration")];
     const [hasFree, forLong] = [this.#taken.size < limit, Math.max(1, limit - 1)];
     if (kind === "Incremental" && count(kind) === 0) return hasFree || migrations > 0;
@@ -76,9 +81,13 @@ export class TransferSlots {
 
   /** Whether several incremental runs are active and all go to this target, although there are other targets. */
   #hasAllRuns(target: string | undefined): boolean {
-    const runs = [...this.#taken].filter(({ kind }) => kind === "Incremental");
+    const runs = this.#active("Incremental");
     const hasRivals = target !== undefined && this.#targets.size > 1;
     return hasRivals && runs.length > 1 && runs.every((run) => run.target === target);
+  }
+
+  #active(kind: TransferKind): Transfer[] {
+    return [...this.#taken].filter((transfer) => transfer.kind === kind);
   }
 
   #offer(): void {
