@@ -253,6 +253,7 @@ function observerParts(wiring: Wiring, { drivers, machineEvents, guestRecords, s
     drivers,
     guestRecords,
     health,
+    cluster: () => caches.cluster(),
     guests: () => caches.guests(),
     migrations: marks,
     isToStart: (name) => isKeptRunning(name) && startsWithoutReport(name, caches),

@@ -9,6 +9,7 @@ import {
   isStandby,
   jobsByGuest,
   missingRecordHold,
+  restoreRemark,
   uidsOf,
 } from "../../crds/index.ts";
 import { named } from "../../lib/named.ts";
@@ -32,6 +33,8 @@ export interface GuestObservation {
   readonly isStandby?: boolean;
   /** Why the agent would refuse to start the guest. */
   readonly hold?: Pick<Finding, "reason" | "message">;
+  /** Ends the message of a condition Ready that is not True. */
+  readonly remark?: string;
   /** Computes the HAResource's condition Fresh: whether another node has a copy recent enough for a failover. */
   readonly fresh?: (resource: HAResource, record: GuestRecord) => Finding | undefined;
 }
@@ -65,6 +68,7 @@ export function observationOf(
     if (partners.some((partner) => occupies(partner, node))) return false;
     return takesGuests(view, node) && (strict !== true || named(nodes, node) !== undefined);
   };
+  const remark = restoreRemark(objects.cluster);
   return (name, node) => {
     const heard = !settled || !silent.has(node);
     const lost = !heard && named(view.nodes, node)?.member === false;
@@ -77,7 +81,7 @@ export function observationOf(
     const data = (guest !== undefined && hadDisks(guest) && named(view.guests, name)) || {};
     const fresh: GuestObservation["fresh"] = (resource, record) =>
       freshness(resource, record, data, mayTake(name), updatedNodes(jobs.get(name) ?? []), maySend);
-    return { guest, runsOn, heard, lost, fresh };
+    return { guest, runsOn, heard, lost, remark, fresh };
   };
 }
 
@@ -103,7 +107,7 @@ export function takesGuests({ nodes }: CrmView, name: string): boolean {
 export function readiness(
   { metadata, spec, status }: HAResource,
   record: GuestRecord,
-  { guest, heard, hold, isStandby: rests }: GuestObservation,
+  { guest, heard, hold, remark = "", isStandby: rests }: GuestObservation,
   message: string,
 ): Finding {
   const { state, node } = record;
@@ -111,7 +115,7 @@ export function readiness(
     type: "Ready",
     status: ready,
     reason,
-    message: message === "" ? text : message,
+    message: (message || text) + (ready === "True" ? "" : remark),
   });
   const asWanted =
     state === "Started"

@@ -167,6 +167,15 @@ export function isSettlingRestore(cluster: Pick<Cluster, "status"> | undefined):
   return findCondition(cluster, STORE_WENT_BACK)?.status === "True";
 }
 
+/**
+ * A suffix for the conditions of guests that are not ready while an etcd restore settles. It names no host, because
+ * otherwise each host that returns would cause a write for every guest.
+ */
+export function restoreRemark(cluster: Cluster | undefined): string {
+  if (!isSettlingRestore(cluster)) return "";
+  return `; etcd was restored, so starts wait. The Cluster's condition ${STORE_WENT_BACK} has the cause and the remedy, which for a host that stays off is usually kubectl quorate confirm-off NODE -n ${cluster?.metadata.namespace}`;
+}
+
 /** When the controllers last detected or settled an etcd restore. NaN if they never have. */
 export function lastRestoreMs(cluster: Pick<Cluster, "status"> | undefined): number {
   return Date.parse(findCondition(cluster, STORE_WENT_BACK)?.lastTransitionTime ?? "");

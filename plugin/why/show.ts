@@ -66,7 +66,10 @@ function conditionLines({ conditions }: HAFacts, colours: Palette): string {
   return conditions
     .map((condition) => {
       const { type, status, reason } = condition;
-      const message = condition.message.replace(/; (for the cause, )?see kubectl quorate why \S+( -n \S+)?$/, "");
+      const message = condition.message.replace(
+        /; (for the cause, )?see kubectl quorate why [^\s;]+( -n [^\s;]+)?(?=;|$)/,
+        "",
+      );
       const paint = isBad(condition) ? colours.bad : colours.good;
       return `${paint(`${type}=${status}`)} ${reason}${message === "" ? "" : `: ${message}`}`;
     })

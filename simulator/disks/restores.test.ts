@@ -81,8 +81,16 @@ async function play(history, planted?: [defect: string, rule: string]) {
 describe("a guest that has moved since the backup of etcd", () => {
   it("starts from its disk, not from its copy, if its host reboots during the restore", async () => {
     const steps = { ...MOVED, 40: [power(false, "node2"), controllersDie(10)], 42: restore, 44: power(true, "node2") };
-    const { starts } = await play({ steps, until: 95 }, ["copy-counts-as-run", "data.not-newest"]);
-    assert.deepEqual(starts, [["node2", 0]]);
+    const { starts, resource } = await play({ steps, until: 95 }, ["copy-counts-as-run", "data.not-newest"]);
+    assert.deepEqual([starts, findCondition(resource, "Ready").message], [[["node2", 0]], "Started on node2"]);
+  });
+
+  it("names the confirmation in its conditions while a host stays off", async () => {
+    const steps = { ...MOVED, 40: [power(false, ...THREE), restore], 42: power(true, "node1", "node2") };
+    const { starts, ready, resource } = await play({ steps, until: 64 });
+    assert.deepEqual(starts, []);
+    for (const { message } of [ready, findCondition(resource, "Ready")])
+      assert.match(message, /etcd was restored.*kubectl quorate confirm-off NODE -n \w+$/);
   });
 
   it("shows its loss if its former host boots into the restore, and its last host stays off", async () => {

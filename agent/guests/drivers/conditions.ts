@@ -21,6 +21,8 @@ export interface GuestFacts extends Health {
   /** Why a service guest can never run on this node: its systemd unit belongs to another Guest. */
   readonly conflict?: string | undefined;
   readonly startProblem?: GuestFault | undefined;
+  /** Ends the message of a guest that is simply stopped. */
+  readonly stoppedRemark?: string;
 }
 
 const FAULTS: ReadonlySet<string> = new Set([
@@ -55,7 +57,7 @@ export function guestFindings(guest: Guest, facts: GuestFacts): Finding[] {
 }
 
 function ready(guest: Guest, facts: GuestFacts): Finding {
-  const { node, state, conflict, details, notServing } = facts;
+  const { node, state, conflict, details, notServing, stoppedRemark = "" } = facts;
   const not = (reason: string, message: string): Finding => ({ type: "Ready", status: "False", reason, message });
   if (conflict !== undefined) return not("UnitTaken", conflict);
   // Two faults of a service guest's systemd unit are only appended to the Ready condition's message: the unit is
@@ -76,7 +78,7 @@ function ready(guest: Guest, facts: GuestFacts): Finding {
   // Report a fault that this node saw, such as a crash, only if the guest has not run on another node since.
   if (own !== undefined && guest.status?.lastNodeName === node) return not(own.reason, `${where}: ${own.message}`);
   const more = state === "Unknown" && facts.message !== undefined ? `: ${facts.message}` : "";
-  return not(state, `${where}${more}${remark}`);
+  return not(state, `${where}${more}${remark}${state === "Stopped" ? stoppedRemark : ""}`);
 }
 
 function notReplicated({ spec }: Guest): string {

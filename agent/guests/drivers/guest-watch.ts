@@ -1,4 +1,5 @@
 import {
+  type Cluster,
   conditionOf,
   currentRun,
   type Finding,
@@ -13,6 +14,7 @@ import {
   NODE_CHANGED,
   NOT_CONFIRMED,
   newRun,
+  restoreRemark,
   runStatus,
   volumesOf,
 } from "../../../crds/index.ts";
@@ -31,6 +33,7 @@ import { StartRefused } from "./start-refused.ts";
 
 export interface GuestWatchOptions extends GuestPollOptions, Pick<NodeContext, "client"> {
   readonly guestRecords: GuestRecords;
+  readonly cluster: () => Cluster | undefined;
   readonly health: Pick<GuestHealth, "of" | "startEnded" | "startProblem">;
   /** When this node's Lease was last renewed, on the clock's elapsedMs. Undefined while it is not held. */
   readonly renewedAt: () => number | undefined;
@@ -242,8 +245,8 @@ export class GuestWatch extends GuestPoll {
     const status = await this.#status(guest, this.stateOf(name), rfc3339(clock.wallMs()));
     const text = JSON.stringify(status);
     // While the controllers override the Guest's Ready condition because this host seems lost, each poll computes a new
-    // `lastTransitionTime`. Ignore these times in the comparison, or every poll would rewrite the status.
-    const comparable = findCondition(guest, "Ready")?.reason === NOT_CONFIRMED ? withoutTransitionTimes : String;
+    // `lastTransitionTime`. Ignore these times and the messages, or a write would restart the override's time.
+    const comparable = findCondition(guest, "Ready")?.reason === NOT_CONFIRMED ? withoutTimesAndMessages : String;
     const isWritten = comparable(this.#written.get(name)) === comparable(text) && guest.status?.state !== undefined;
     if (isWritten && !this.#wasWithdrawn(guest)) return;
     if (isToStart(name) && this.#pending.defers(guest, status, clock.elapsedMs())) return;
@@ -293,6 +296,7 @@ export class GuestWatch extends GuestPoll {
       fault: reported?.fault ?? (running ? pause : undefined),
       conflict: drivers.conflict(guest),
       startProblem: health.startProblem(name),
+      stoppedRemark: restoreRemark(this.#options.cluster()),
       ...(running ? health.of(guest) : {}),
     };
     // Clear `status.addresses` with an empty list. Each node has its own field manager, so omitting the field would
@@ -339,8 +343,8 @@ export class GuestWatch extends GuestPoll {
   }
 }
 
-function withoutTransitionTimes(json = ""): string {
-  return json.replaceAll(/"lastTransitionTime":"[^"]*"/g, "");
+function withoutTimesAndMessages(json = ""): string {
+  return json.replaceAll(/"(lastTransitionTime|message)":"(\\.|[^"\\])*"/g, "");
 }
 
 /**

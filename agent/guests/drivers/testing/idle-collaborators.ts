@@ -3,6 +3,7 @@ export const IDLE_COLLABORATORS = {
   health: { of: () => ({}), startEnded: () => {}, startProblem: () => undefined },
   migrations: { has: () => false, isUnsettled: () => false },
   moveReports: { of: () => ({ findings: [] }) },
+  cluster: () => undefined,
   runOnDisks: () => 0,
   skippedRun: () => 0,
   mayBeRestored: () => false,
