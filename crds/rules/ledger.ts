@@ -173,7 +173,7 @@ export function isSettlingRestore(cluster: Pick<Cluster, "status"> | undefined):
  */
 export function restoreRemark(cluster: Cluster | undefined): string {
   if (!isSettlingRestore(cluster)) return "";
-  return `; etcd was restored, so starts wait. The Cluster's condition ${STORE_WENT_BACK} has the cause and the remedy, which for a host that stays off is usually kubectl quorate confirm-off NODE -n ${cluster?.metadata.namespace}`;
+  return `; etcd was restored, so no guest starts yet. The Cluster's condition ${STORE_WENT_BACK} names the awaited host and the remedy. Bring that host back if you can, because it may have the newest data. If it stays off, the remedy is usually kubectl quorate confirm-off NODE -n ${cluster?.metadata.namespace}`;
 }
 
 /** When the controllers last detected or settled an etcd restore. NaN if they never have. */
