@@ -123,6 +123,8 @@ export interface Scenario {
     readonly movesVolumes: boolean;
     /** On how many hosts a standby site keeps each guest. */
     readonly standbyCopies: number;
+    /** The world has default settings, and one fault or one administrator's action at a time. */
+    readonly ordinary: boolean;
   };
   readonly batches: readonly { readonly at: number; readonly ops: readonly Op[] }[];
   readonly endTime: number;
@@ -227,6 +229,7 @@ export function parseScenario(raw: Json, source = "this"): Scenario {
       protection: cluster.protection === true || NEEDS_PROTECTION.test(JSON.stringify(steps)),
       movesVolumes: JSON.stringify(steps).includes('"op":"volume.move"'),
       standbyCopies: number(cluster.standby_copies, 1),
+      ordinary: cluster.ordinary === true,
     },
     batches: steps.flatMap((ops, i) => {
       const at = times[i];
