@@ -8,7 +8,7 @@
  * - data.move-loses: a Migration succeeded, and its target lacks the last writes.
  * - data.resumed-without: a live migration or a storage move resumed a guest on disks that lack some of its writes.
  * - data.loss-not-shown: `lastFailover` understates the data loss.
- * - data.unused: a guest that should run stays down, although a healthy node has data that it may start from.
+ * - data.unused: see late-start.ts.
  * - data.wrong-disks: a guest runs on disks still marked as copies, or on mutually inconsistent volumes.
  * - data.last-holder-removed: an agent removed writes that no other disk has.
  * - data.plugged-early: a volume was hot-plugged before it was replicated, or while a failover would create it empty.
@@ -20,18 +20,14 @@
 import { type VolumeId, volumeName } from "../../agent/storage/drivers/index.ts";
 import {
   type AnyResource,
-  CLUSTER_NODES,
-  CLUSTERS,
   DATA_LOSS_ANNOTATION,
   GUEST_MIRRORS,
   GUESTS,
   type Guest,
   HA_RESOURCES,
-  HOST_OFF_ANNOTATION,
   implicitResource,
   MIGRATIONS,
   type Migration,
-  manualLock,
   placedVolumes,
   REPLICATION_JOBS,
   type ReplicationJob,
@@ -39,9 +35,9 @@ import {
 } from "../../crds/index.ts";
 import type { StoreWrite } from "../api/memory-api.ts";
 import { NAMESPACE } from "../cluster-objects.ts";
-import { nodesByAffinity } from "../eligible-nodes.ts";
 import { KNOWN_MS, ROUNDED_MS } from "../exemption-causes.ts";
 import type { Judge } from "../judge.ts";
+import { LateStart } from "../late-start.ts";
 import { interruptedRestore } from "../protection/operations.ts";
 import type { SimEvent } from "../recorder.ts";
 import type { Op } from "../scenario.ts";
@@ -58,13 +54,6 @@ import { type Content, includes, missingSpan, numberOf } from "./records.ts";
 import { Removals } from "./removals.ts";
 import { pendingFailover, ShownLosses } from "./shown-losses.ts";
 import { TrueReports } from "./true-reports.ts";
-
-/** How soon a guest with usable data must start, counted from the last fault or repair of a host or pool. */
-const STARTS_WITHIN_MS = 70_000;
-/** Extra time allowed for a guest's start while a pool has failed, because agents report that only after a minute. */
-const POOL_REPORT_MS = 75_000;
-/** The longest backoff between start attempts of a guest without HA. */
-const LONGEST_BACKOFF_MS = 320_000;
 
 interface Holder {
   readonly node: string;
@@ -93,11 +82,7 @@ export class DataRules implements DiskObserver {
   readonly #sync: SyncRules;
   readonly #runs: LastRuns;
   readonly #lastWrites: LastWrites;
-  /** The guests that should run but are down. Their start deadline counts from `since`, which each fault resets. */
-  readonly #down = new Map<
-    Writer,
-    { readonly downSince: number; since: number; circumstances: string; readonly wasConfirmed: boolean }
-  >();
+  readonly #lateStart: LateStart;
   readonly #removals: Removals;
   readonly #migrated = new Set<string | undefined>();
   /** By `<guest>@<node>`. */
@@ -113,6 +98,7 @@ export class DataRules implements DiskObserver {
     this.health = health;
     this.#runs = new LastRuns(world, health);
     this.#lastWrites = new LastWrites(world, health, judge);
+    this.#lateStart = new LateStart(world, health, judge);
     this.losses = new ShownLosses(world, health, judge);
     this.#reports = new TrueReports(world, this.health);
     if (world.scenario.cluster.movesVolumes) this.#copies = new UsableCopies(world);
@@ -124,7 +110,7 @@ export class DataRules implements DiskObserver {
     this.losses.check();
     this.#requireCopies();
     for (const guest of this.#world.disks.writers.values()) {
-      this.#requireRunning(guest);
+      this.#lateStart.check(guest, this.#resource(guest), () => this.#usable(guest));
       for (const wrong of this.#reports.compare(guest)) this.#judge.check("data.wrong-report", guest.name, wrong);
       for (const late of heldBack(guest, this.#world, this.health))
         this.#judge.check("data.held-back", guest.name, late);
@@ -322,7 +308,11 @@ export class DataRules implements DiskObserver {
   /** Whether no healthy node has data that the guest may start from without a user's consent. */
   lacksData(name: string): boolean {
     const guest = this.#world.disks.writers.get(name);
-    return guest !== undefined && !this.#holders(guest).some((holder) => this.#mayUse(guest, holder));
+    return guest !== undefined && this.#usable(guest).length === 0;
+  }
+
+  #usable(guest: Writer): Holder[] {
+    return this.#holders(guest).filter((holder) => this.#mayUse(guest, holder));
   }
 
   #newerHolders(guest: Writer, content: Content, atLaunch: readonly Holder[]): Holder[] {
@@ -383,66 +373,6 @@ export class DataRules implements DiskObserver {
     if (this.#world.api.peek(GUESTS, { namespace: NAMESPACE, name: guest.name })?.spec.machine === undefined)
       return false;
     return syncJobOf(guest.name, this.#world.api.all(REPLICATION_JOBS))?.spec.onTargetFailure === "Pause";
-  }
-
-  #requireRunning(guest: Writer): void {
-    const { api, guests, disks, time, nodes } = this.#world;
-    const { spec, status, guest: withoutHa } = this.#resource(guest) ?? {};
-    const host = nodes.get(status?.nodeName ?? "");
-    const isWanted = spec?.state === "Started" && status?.state !== "Freeze";
-    // A guest without HA does not fail over, so it is not expected to run while its host is off.
-    const hasHost = host !== undefined && (host.power || !withoutHa);
-    const isDown = isWanted && hasHost && this.#world.isPrimary(guest.name) && guests.nodesOf(guest.name).length === 0;
-    const holders = isDown ? this.#holders(guest).filter((holder) => this.#mayUse(guest, holder)) : [];
-    const isCalm =
-      this.health.controls(0) &&
-      [...nodes.values()].every(
-        ({ name, power }) => !power || (this.health.isOnline(name, 0) && this.health.transfers(name, 0)),
-      );
-    if (holders.length === 0) return void this.#down.delete(guest);
-    const pools = disks.pools.map(({ state }) => state);
-    const lives = [...nodes.values()].map(({ life }) => life);
-    // New timings restart the wait for a fence, and long ones make it exceed the usual deadline.
-    const { recoveryBound } = this.#world;
-    const { annotations } = api.peek(CLUSTER_NODES, { namespace: NAMESPACE, name: host?.name ?? "" })?.metadata ?? {};
-    // Only the first confirmation restarts the deadline, or controllers that keep withdrawing it would never be late.
-    const wasConfirmed = this.#down.get(guest)?.wasConfirmed || annotations?.[HOST_OFF_ANNOTATION] !== undefined;
-    const hasNode = nodesByAffinity(guest.name, this.#world).some((each) => !each.isInMaintenance(api));
-    const isPartlyRestored = interruptedRestore(guest.name, this.#world) !== undefined;
-    const waits = [this.health.erasedMirrors.has(guest.name), wasConfirmed, hasNode, isPartlyRestored];
-    const circumstances = JSON.stringify([pools, lives, waits, recoveryBound]);
-    const known = { downSince: time.now, since: time.now, circumstances, ...this.#down.get(guest), wasConfirmed };
-    const [cluster] = api.all(CLUSTERS);
-    // A disarm waits for a failover that has begun, so that failover must still finish in time.
-    const delaysDisarm = !cluster?.status?.disarm?.agreed && ["Fence", "Recovery"].includes(status?.state ?? "");
-    const isDisarmed = !withoutHa && cluster?.spec.ha.disarm !== undefined && !delaysDisarm;
-    const isLocked = this.#isLockedByHand(guest);
-    if (known.circumstances !== circumstances || !isCalm || isDisarmed || isLocked)
-      Object.assign(known, { since: time.now, circumstances });
-    this.#down.set(guest, known);
-    const backoff = withoutHa ? Math.min(known.since - (guest.newest?.at ?? 0), LONGEST_BACKOFF_MS) : 0;
-    const deadline = Math.max(STARTS_WITHIN_MS, recoveryBound + KNOWN_MS);
-    const limit = deadline + backoff + (pools.every((state) => state === "Available") ? 0 : POOL_REPORT_MS);
-    const has = Object.fromEntries(holders.map(({ node, content }) => [node, numberOf(content)]));
-    const unfenced = host?.power === false && status?.state !== "Recovery" ? host.name : undefined;
-    const shown = {
-      state: status?.state,
-      has,
-      newest: numberOf(guest.newest),
-      isDisarmed,
-      isLocked,
-      unfenced,
-      since: known.since,
-    };
-    const lateMs = time.now - known.since - limit;
-    const hadFault = !isDisarmed && !isLocked && lateMs <= 0;
-    this.#judge.check("data.unused", guest.name, time.now - known.downSince > limit && { ...shown, hadFault, lateMs });
-  }
-
-  #isLockedByHand(guest: Writer): boolean {
-    const lock = manualLock(this.#world.api.peek(GUESTS, { namespace: NAMESPACE, name: guest.name }));
-    const isEdit = ({ op, service }: Op) => /^service\.(un)?lock$/.test(op) && service === guest.name;
-    return lock !== undefined && lock.toLowerCase() === this.#judge.ops.findLast(isEdit)?.lock;
   }
 
   #resource({ name }: Pick<Writer, "name">): AnyResource | undefined {
