@@ -192,7 +192,15 @@ spec:
                   description: >-
                     For a guest with local disks: how much of what it wrote last may be lost when its node is lost, in seconds. If all copies are older, it
                     waits for its node, or for your consent (kubectl quorate consent). Choose more than the time between two runs of its ReplicationJob.
-                    Default: none, it continues from the newest copy, whatever its age.
+                    If that job has a limit too, the lower one applies. Default: two periods of the job, and five minutes.
+                failoverPolicy:
+                  title: FailoverPolicy
+                  type: string
+                  enum: [PreferData, PreferAvailability]
+                  description: >-
+                    PreferData: without your consent, it loses writes only if it was running when its host vanished, and an active ReplicationJob has a recent
+                    copy. PreferAvailability, for a disposable guest: it starts from the newest reachable disks, also after an orderly stop or a storage
+                    failure, and only maxDataAgeSeconds limits their age. Default PreferData.
                 failback:
                   title: Failback
                   type: string

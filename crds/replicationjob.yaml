@@ -210,6 +210,14 @@ spec:
                   description: >-
                     Seconds from one run to the next, in place of the schedule. A run is skipped when nothing was written, and the copy still counts as current.
                     The status is written once a minute. Default: none, so the schedule counts.
+                maxDataAgeSeconds:
+                  type: integer
+                  format: int32
+                  minimum: 60
+                  maximum: 31536000
+                  description: >-
+                    How old the copy may be for a failover, in seconds. If it is older, the guest waits for the lost node, or for your consent. If the
+                    HAResource has a limit too, the lower one applies. Default: two periods of the job, and five minutes.
                 mode:
                   type: string
                   enum: [Asynchronous, Synchronous]

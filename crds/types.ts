@@ -5144,9 +5144,17 @@ export interface HAResourceSpec {
   /**
    * For a guest with local disks: how much of what it wrote last may be lost when its node is lost, in seconds. If all
    * copies are older, it waits for its node, or for your consent (kubectl quorate consent). Choose more than the time
-   * between two runs of its ReplicationJob. Default: none, it continues from the newest copy, whatever its age.
+   * between two runs of its ReplicationJob. If that job has a limit too, the lower one applies. Default: two periods of
+   * the job, and five minutes.
    */
   maxDataAgeSeconds?: number;
+  /**
+   * PreferData: without your consent, it loses writes only if it was running when its host vanished, and an active
+   * ReplicationJob has a recent copy. PreferAvailability, for a disposable guest: it starts from the newest reachable
+   * disks, also after an orderly stop or a storage failure, and only maxDataAgeSeconds limits their age. Default
+   * PreferData.
+   */
+  failoverPolicy?: FailoverPolicy;
   /**
    * Whether guests go back to a better node when one comes back. Default Automatic.
    */
@@ -5164,6 +5172,15 @@ export interface HAResourceSpec {
  */
 export type RequestedState = "Started" | "Stopped" | "Disabled" | "Ignored";
 export const RequestedState = ["Started", "Stopped", "Disabled", "Ignored"] as const;
+
+/**
+ * PreferData: without your consent, it loses writes only if it was running when its host vanished, and an active
+ * ReplicationJob has a recent copy. PreferAvailability, for a disposable guest: it starts from the newest reachable
+ * disks, also after an orderly stop or a storage failure, and only maxDataAgeSeconds limits their age. Default
+ * PreferData.
+ */
+export type FailoverPolicy = "PreferData" | "PreferAvailability";
+export const FailoverPolicy = ["PreferData", "PreferAvailability"] as const;
 
 /**
  * Whether guests go back to a better node when one comes back. Default Automatic.
@@ -5645,6 +5662,12 @@ export interface ReplicationJobSpec {
    */
   intervalSeconds?: number;
   /**
+   * How old the copy may be for a failover, in seconds. If it is older, the guest waits for the lost node, or for your
+   * consent. If the HAResource has a limit too, the lower one applies. Default: two periods of the job, and five
+   * minutes.
+   */
+  maxDataAgeSeconds?: number;
+  /**
    * Synchronous: besides the runs, each write completes only when the target has it too. For one target of a machine
    * with the driver QEMU; see the job's condition InSync. Default Asynchronous.
    */
@@ -6059,8 +6082,9 @@ export interface ReplicationPolicySpec {
    */
   retention: Retention;
   /**
-   * How old a copy may be before its guest counts as stale, which the condition Fresh and an alert report. Choose more
-   * than the time between two runs. Default: none, the age is not judged.
+   * How old a copy may be, in seconds. A failover to an older one waits for the lost node, or for your consent (kubectl
+   * quorate consent), and the condition Fresh and an alert report it. Choose more than the time between two runs.
+   * Default: failovers accept two periods and five minutes.
    */
   maxDataAgeSeconds?: number;
   /**
@@ -6972,9 +6996,17 @@ export interface HAPolicySpec {
   /**
    * For a guest with local disks: how much of what it wrote last may be lost when its node is lost, in seconds. If all
    * copies are older, it waits for its node, or for your consent (kubectl quorate consent). Choose more than the time
-   * between two runs of its ReplicationJob. Default: none, it continues from the newest copy, whatever its age.
+   * between two runs of its ReplicationJob. If that job has a limit too, the lower one applies. Default: two periods of
+   * the job, and five minutes.
    */
   maxDataAgeSeconds?: number;
+  /**
+   * PreferData: without your consent, it loses writes only if it was running when its host vanished, and an active
+   * ReplicationJob has a recent copy. PreferAvailability, for a disposable guest: it starts from the newest reachable
+   * disks, also after an orderly stop or a storage failure, and only maxDataAgeSeconds limits their age. Default
+   * PreferData.
+   */
+  failoverPolicy?: FailoverPolicy;
   /**
    * Whether guests go back to a better node when one comes back. Default Automatic.
    */

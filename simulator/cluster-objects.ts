@@ -124,6 +124,7 @@ function resourceSpec(service: ScenarioService): Spec<HAResource> {
     failback: service.failback ? "Automatic" : "Never",
     stopTimeoutSeconds: 60,
     ...(service.max_data_age !== undefined && { maxDataAgeSeconds: service.max_data_age }),
+    ...(service.prefers_availability && { failoverPolicy: "PreferAvailability" }),
   };
 }
 

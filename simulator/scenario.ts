@@ -55,6 +55,8 @@ export interface ScenarioService {
   readonly writes_every: number;
   /** HAResource.spec.maxDataAgeSeconds. */
   readonly max_data_age?: number;
+  /** HAResource.spec.failoverPolicy is PreferAvailability. */
+  readonly prefers_availability?: true;
   /** The guest's ReplicationJobs, by target node. */
   readonly jobs: Readonly<Record<string, ScenarioJob>>;
   readonly policy?: ScenarioJob;
@@ -287,6 +289,7 @@ export function parseService(service: Json): ScenarioService {
     priority: number(service.priority, 0),
     ...(service.machine === true && { machine: true }),
     ...(service.hot_plug === true && { hot_plug: true }),
+    ...(service.prefers_availability === true && { prefers_availability: true }),
     volumes: number(service.volumes, 0),
     writes_every: number(service.writes_every, 1),
     jobs: mapValues(object(service.jobs), (job) => job),

@@ -48,6 +48,7 @@ const PORTABLE = {
     "maxRelocations",
     "recoveryPriority",
     "maxDataAgeSeconds",
+    "failoverPolicy",
     "failback",
     "stopTimeoutSeconds",
   ],

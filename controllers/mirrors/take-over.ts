@@ -179,7 +179,8 @@ function haWrites(site: Site, { metadata: { namespace = "", name } }: Guest, def
   }
   const state = isStarted ? "Started" : resource.spec.state === "Started" ? "Stopped" : resource.spec.state;
   const isOfPolicy = POLICY_LABEL in (resource.metadata.labels ?? {});
-  const spec = ha === undefined || isOfPolicy ? { state } : { maxDataAgeSeconds: null, ...settings };
+  const spec =
+    ha === undefined || isOfPolicy ? { state } : { maxDataAgeSeconds: null, failoverPolicy: null, ...settings };
   return [patch(HA_RESOURCES, resource.metadata, { metadata: { uid: resource.metadata.uid }, spec }, MANAGERS.mirrors)];
 }
 

@@ -198,13 +198,7 @@ function reconcileJob(
 
 /** The policy's fields that are copied to its jobs. */
 function settingsOf({ spec }: ReplicationPolicy) {
-  const {
-    guestSelector: _guests,
-    targets: _targets,
-    maxDataAgeSeconds: _age,
-    removalDelaySeconds: _delay,
-    ...job
-  } = spec;
+  const { guestSelector: _guests, targets: _targets, removalDelaySeconds: _delay, ...job } = spec;
   return job;
 }
 

@@ -381,8 +381,9 @@ spec:
                   minimum: 60
                   maximum: 31536000
                   description: >-
-                    How old a copy may be before its guest counts as stale, which the condition Fresh and an alert report. Choose more than the time between two
-                    runs. Default: none, the age is not judged.
+                    How old a copy may be, in seconds. A failover to an older one waits for the lost node, or for your consent (kubectl quorate consent),
+                    and the condition Fresh and an alert report it. Choose more than the time between two runs. Default: failovers accept two periods
+                    and five minutes.
                 removalDelaySeconds:
                   type: integer
                   format: int32
