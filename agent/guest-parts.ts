@@ -70,7 +70,7 @@ export interface GuestParts {
   readonly load: Pick<NodeLoad, "measure" | "usage">;
   readonly history?: Pick<NodeHistory, "record">;
   readonly guests: GuestWatch;
-  readonly replication: Pick<NodeReplication, "close" | "endpoint" | "serve" | "tick">;
+  readonly replication: Pick<NodeReplication, "canSendLastWrites" | "close" | "endpoint" | "serve" | "tick">;
   readonly owner: GuestOwner;
   readonly moves: LiveMigrations;
   readonly sync?: Pick<NodeSync, "beforeMove" | "close" | "tick"> | undefined;
@@ -298,6 +298,7 @@ function transferParts(
     slots,
     isAtRest,
     mayBeRestored,
+    goesDown: () => shutdown.requested,
     report,
   });
   const finalSync = (cached: Guest, signal: AbortSignal) => replication.finalSync(guests.latest(cached), signal);

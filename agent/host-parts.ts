@@ -8,7 +8,7 @@ import { QDevice } from "./cluster/qdevice/index.ts";
 import { ResetWatch } from "./cluster/status/index.ts";
 import type { NodeContext } from "./context.ts";
 import { Ledger, requestGuard } from "./ha/ledger/index.ts";
-import { ClusterStartup, ShutdownWatch } from "./ha/shutdown/index.ts";
+import { ClusterStartup, HostSightings, ShutdownWatch } from "./ha/shutdown/index.ts";
 import { KeeperSupervisor } from "./ha/watchdog/index.ts";
 import type { NodeAgentOptions } from "./options.ts";
 import { GuestLocks } from "./runtime/index.ts";
@@ -83,5 +83,6 @@ export function hostParts(
     ledger,
     requests: requestGuard(context, { ledger, mayBeRestored }),
     startup: new ClusterStartup(context),
+    sightings: new HostSightings(context),
   };
 }

@@ -79,6 +79,7 @@ export class NodeAgent {
     const { clock } = this.#context;
     const until = clock.elapsedMs() + limitMs;
     this.#parts.host.shutdown.signal();
+    await this.#noteMembers().catch(() => undefined);
     while (this.#lrm?.ended !== true && clock.elapsedMs() < until) await clock.sleep(200);
   }
 
@@ -117,6 +118,7 @@ export class NodeAgent {
     await this.#parts.guest.volumeMoves.begin();
     await caches.start();
     await this.#parts.host.ledger.load();
+    await this.#parts.host.sightings.load(bootId);
     corosync.start();
     const loops = this.#startLoops(bootId, withdrawn, signal);
     await this.#observeFirst(signal);
@@ -160,6 +162,7 @@ export class NodeAgent {
       every(TICK_MS, "shutdown", async () => {
         await shutdown.reconcile(this.#lrm?.ended === true);
         if (shutdown.withdrawn) withdrawn.abort();
+        await this.#noteMembers();
       }),
       every(TICK_MS, "shutdown-unit", async () => {
         await this.#saveStopTimeouts();
@@ -202,11 +205,21 @@ export class NodeAgent {
     ];
   }
 
+  /** The other members of corosync. Undefined while it does not respond. */
+  #members(): string[] | undefined {
+    const { quorum } = this.#parts.host.corosync;
+    return quorum?.state === "Running" ? otherMembers(quorum, this.#context.caches.nodes()) : undefined;
+  }
+
+  #noteMembers(): Promise<void> {
+    const { shutdown, sightings } = this.#parts.host;
+    return sightings.observe(this.#members(), shutdown.requested);
+  }
+
   async #makeClusterShutdown(bootId: string): Promise<ClusterShutdown> {
-    const { corosync, shutdown, startup } = this.#parts.host;
+    const { shutdown, startup } = this.#parts.host;
     const { guests, shutdownLink: link } = this.#parts.guest;
-    const members = () =>
-      corosync.quorum?.state === "Running" ? otherMembers(corosync.quorum, this.#context.caches.nodes()) : undefined;
+    const members = () => this.#members();
     const isDone = () => this.#lrm?.ended === true;
     const cluster = new ClusterShutdown(this.#context, { bootId, link, shutdown, startup, guests, members, isDone });
     await cluster.begin();
@@ -243,8 +256,8 @@ export class NodeAgent {
 
   #makeLrm(bootId: string): NodeLrm {
     const { clock, caches } = this.#context;
-    const { corosync, keeper, ledger, shutdown, startup } = this.#parts.host;
-    const { guests, mirrors, moves, owner, sync } = this.#parts.guest;
+    const { corosync, keeper, ledger, shutdown, sightings, startup } = this.#parts.host;
+    const { guests, mirrors, moves, owner, replication, sync } = this.#parts.guest;
     const { membership, report } = this.#parts.cluster;
     return new NodeLrm(this.#context, {
       bootId,
@@ -252,12 +265,14 @@ export class NodeAgent {
       ledger,
       startup,
       sync,
+      replication,
       owner,
       guests,
       moves,
       observe: () => {
         this.#aliveAt = clock.elapsedMs();
-        return readInputs(this.#context, { corosync, keeper, guests, moves, mirrors, shutdown, startup, membership });
+        const sources = { corosync, keeper, guests, moves, mirrors, shutdown, sightings, startup, membership };
+        return readInputs(this.#context, sources);
       },
       members: () => otherMembers(corosync.quorum, caches.nodes()),
       corosyncAnswers: () => corosync.quorum?.state === "Running",

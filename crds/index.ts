@@ -118,7 +118,9 @@ export {
   type StopGroup,
   stopGroups,
 } from "./rules/cluster-shutdown.ts";
+export { consentOf, hasConsent } from "./rules/consent.ts";
 export { networksOf, whyNotAllowed } from "./rules/containers.ts";
+export { maxDataAgeOf } from "./rules/data-age.ts";
 export { type DecidedState, isDecided } from "./rules/decided-state.ts";
 export * from "./rules/destructive-requests.ts";
 export {
@@ -242,6 +244,7 @@ export {
   CRM_HOLDER,
   formatBeat,
   formatRunningGuests,
+  formatVanished,
   GUESTS_ANNOTATION,
   isAgentOf,
   type LeaseBeat,
@@ -253,15 +256,20 @@ export {
   parseBeat,
   parseNodeMembership,
   parseRunningGuests,
+  parseUnseen,
   parseVacated,
+  parseVanished,
   type RunningGuests,
   reportLater,
   reportWithoutAge,
   rulesOutRestore,
   STORE_WENT_BACK_ANNOTATION,
   silencesIn,
+  UNSEEN_ANNOTATION,
   UNVERIFIED_ANNOTATION,
+  type UnseenHosts,
   VACATED_ANNOTATION,
+  VANISHED_ANNOTATION,
 } from "./rules/node-lease.ts";
 export { placedSpec } from "./rules/placed-spec.ts";
 export {

@@ -28,8 +28,8 @@ export const COROSYNC_CONFIG = "quorate-corosync";
 export const HOST_OFF_ANNOTATION = "quorate.dev/host-off";
 
 /**
- * Annotation of an HAResource: a user allows one failover to a copy older than `maxDataAgeSeconds`. The value
- * identifies the waiting failover by the HAResource's current `status.command.uid`.
+ * Annotation of an HAResource: a user allows one failover that loses data which HA would not give up by itself.
+ * `consentOf` computes its value.
  */
 export const DATA_LOSS_ANNOTATION = "quorate.dev/data-loss-accepted";
 

@@ -15,6 +15,7 @@ export const PATHS = {
   arrivingDisks: `${STATE}/arriving`,
   backups: `${STATE}/backups`,
   clusterShutdown: `${STATE}/cluster-shutdown.json`,
+  seenHosts: `${STATE}/seen-hosts.json`,
   guestRecords: `${STATE}/guests`,
   handovers: `${STATE}/handovers`,
   hardware: `${STATE}/hardware`,

@@ -1,12 +1,14 @@
 import {
   CRM_HOLDER,
   formatRunningGuests,
+  formatVanished,
   GUESTS,
   GUESTS_ANNOTATION,
   MANAGERS,
   newRun,
   nodeLeaseName,
   parseRunningGuests,
+  VANISHED_ANNOTATION,
 } from "../../crds/index.ts";
 import type { Clock } from "../../lib/clock.ts";
 import { QuorateError } from "../../lib/errors.ts";
@@ -119,7 +121,10 @@ async function take(
   const { confirmedBy, rebooted, reasons: why, proof } = await confirm(node, context);
   requireMayAct(context);
   // Update the Lease's list of running guests. A host that is confirmed to be powered off runs none.
-  const annotations = { [GUESTS_ANNOTATION]: confirmedBy === undefined ? survivors(lease, objects, remaining) : "{}" };
+  const annotations = {
+    [GUESTS_ANNOTATION]: confirmedBy === undefined ? survivors(lease, objects, remaining) : "{}",
+    [VANISHED_ANNOTATION]: formatVanished(lease.metadata.annotations),
+  };
   const claim = { holder: CRM_HOLDER, durationSeconds: 3600, annotations };
   // This compare-and-swap fails if the agent has renewed the Lease since the node was proven off.
   await takeLease(context.client, lease, claim, { clock: context.clock, signal: context.signal });

@@ -33,6 +33,7 @@ import { observationOf } from "./readiness.ts";
 import { type OnRecord, readInventories, readOnRecord } from "./reading.ts";
 import { spentResults } from "./records.ts";
 import { withdrawRevivedRequests } from "./revived-requests.ts";
+import { runEndOf } from "./run-ends.ts";
 import { sideWrites, writesBeside } from "./side-writes.ts";
 import {
   type CrmState,
@@ -315,6 +316,7 @@ export class ClusterCrm {
     const { observer } = this.#watch;
     const requests = sameRound ? [] : this.#migrations.requests(objects, before);
     const declared = new Set(objects.nodes.map(({ metadata }) => metadata.name));
+    const observations = observer.observations(this.#observed(objects, now.wallMs), leasesAt);
     return crmView({
       objects: { ...objects, inventories: this.#watch.copyTimes.corrected(objects, now) },
       incarnation: this.#beginning,
@@ -322,11 +324,12 @@ export class ClusterCrm {
       storeWentBack: observer.returns,
       strangers: [...observer.configuredNodes(leasesAt)].filter((name) => !declared.has(name)),
       sameRound,
-      observations: observer.observations(this.#observed(objects, now.wallMs), leasesAt),
+      observations,
       requests,
       // If this leader has not observed the node yet, assume that the guest ran until now: the worst-case data loss.
       ranUntil: (node, guest) => wallAt(now, Math.min(observer.runTimes.until(node, guest) ?? Infinity, now.elapsedMs)),
       reportedUntil: (node) => wallAt(now, observer.lastAliveAt(node) ?? -Infinity),
+      runEnd: (node, guest) => runEndOf(guest, node, objects.leases, observations.get(node)?.coldStart),
       wallMs: now.wallMs,
       spentResults: this.#spentResults,
     });

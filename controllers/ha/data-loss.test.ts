@@ -8,7 +8,8 @@ import {
   type ReplicationJob,
   UNKNOWN_TIME,
 } from "../../crds/index.ts";
-import { dataOf, freshness } from "./data-loss.ts";
+import { dataOf } from "./data-loss.ts";
+import { freshness } from "./freshness.ts";
 import { limitTo } from "./limit-to.ts";
 import type { GuestRecord } from "./step/index.ts";
 
@@ -21,7 +22,9 @@ const jobs = Object.entries(copies).map(([nodeName, time]) => {
   return { spec: { guestName: "web1" }, status: { copies: [copy] } } as ReplicationJob;
 });
 
-/** A guest whose node was a member until 10:55. */
+const runEnd = () => "Vanished";
+
+/** A disposable guest whose node was a member until 10:55. */
 function web1(
   { limit, accepted, wallMs = at(55) }: { wallMs?: number; limit?: number; accepted?: string } = {},
   own = jobs,
@@ -29,7 +32,7 @@ function web1(
   const annotations = accepted === undefined ? {} : { [DATA_LOSS_ANNOTATION]: accepted };
   const resource = {
     metadata: { name: "web1", namespace: "lab", annotations },
-    spec: limit === undefined ? {} : { maxDataAgeSeconds: limit },
+    spec: { failoverPolicy: "PreferAvailability", maxDataAgeSeconds: limit },
     status: { nodeName: "n1", command: { uid: "c1" } },
   } as unknown as HAResource;
   const guest = {
@@ -40,13 +43,13 @@ function web1(
   const until = (node: string) => (node === "n1" ? at(55) : 0);
   return {
     resource,
-    data: dataOf(resource, guest, own, { cluster, inventories: [], nodes, ranUntil: until, wallMs }),
+    data: dataOf(resource, guest, own, { cluster, inventories: [], nodes, ranUntil: until, runEnd, wallMs }),
   };
 }
 
 describe("the data of a guest", () => {
   it("may be of any age, or as old as was allowed when its node was lost", () => {
-    assert.equal(web1().data.oldestData, undefined);
+    assert.equal(web1().data.oldestData, 0);
     assert.equal(web1({ limit: 600 }).data.oldestData, at(45));
   });
 
@@ -75,6 +78,93 @@ describe("the data of a guest", () => {
   });
 });
 
+describe("the copies that a failover may use by default", () => {
+  const START = "2026-12-24T10:00:00Z";
+  /** @param specs those of the jobs to n2, whose copy is 5 minutes old, and to n3, whose copy is 35 minutes old */
+  function judged({ specs = [{}, {}], end = "Vanished", spec = {}, state = "Recovery", pool, ready, accepted } = {}) {
+    const own = specs.map((each, i) => ({
+      metadata: {},
+      spec: { guestName: "web1", targetNodeName: nodes[i + 1], schedule: "*/15", ...each },
+      status: jobs[i].status,
+    }));
+    const resource = {
+      ...web1({ accepted }).resource,
+      spec,
+      status: { state, nodeName: "n1", command: { uid: "c1" } },
+    };
+    const guest = {
+      metadata: { name: "web1" },
+      spec: { volumes: [{ name: "root", storageName: "tank", replicate: true }] },
+      status: { lastNodeName: "n1", startTime: START, volumes: [{ name: "root" }], conditions: ready ? [ready] : [] },
+    };
+    const inventories = pool
+      ? [{ metadata: { name: "n1" }, status: { storages: [{ name: "tank", state: pool }] } }]
+      : [];
+    const places = { cluster, inventories, nodes, ranUntil: () => at(55), runEnd: () => end, wallMs: at(55) };
+    const limits = dataOf(resource, guest, own, places);
+    const updated = own.flatMap((job) => (job.spec.suspend ? [] : job.spec.targetNodeName));
+    const { reason, message } = freshness(resource, { state, node: "n1" }, limits, () => true, updated);
+    return {
+      usable: ["n2", "n3"].filter((node) => limits.data[node].time >= (limits.oldestData ?? 0)),
+      reason,
+      message,
+    };
+  }
+  const usable = (given) => judged(given).usable.join();
+  const [suspended, eachMinute] = [{ suspend: true }, { schedule: "*/1" }];
+
+  it("are at most two periods and five minutes old", () => {
+    assert.equal(usable(), "n2,n3");
+    assert.equal(usable({ specs: [eachMinute, { schedule: "*/10" }] }), "n2");
+    assert.equal(usable({ specs: [suspended, { intervalSeconds: 899 }] }), "");
+  });
+
+  it("are updated by an active job, or newer than one that is", () => {
+    assert.equal(usable({ specs: [{}, suspended] }), "n2");
+    assert.equal(usable({ specs: [suspended, {}] }), "n2,n3");
+    const unused = { specs: [suspended, suspended], spec: { maxDataAgeSeconds: 86_400 } };
+    assert.equal(usable(unused), "");
+    assert.match(judged(unused).message, /not updated by an active ReplicationJob.*consent web1 -n lab$/);
+    assert.equal(judged({ ...unused, state: "Started", end: "Running" }).reason, "NotReplicated");
+  });
+
+  it("obey the lowest maxDataAgeSeconds of the HAResource and the jobs", () => {
+    const limited = (ofResource, ofJob) =>
+      usable({
+        spec: { maxDataAgeSeconds: ofResource },
+        specs: [{ ...eachMinute, maxDataAgeSeconds: ofJob }, eachMinute],
+      });
+    const cases = [[3600], [undefined, 3600], [3600, 600], [600, 3600], [undefined, 60]];
+    assert.deepEqual(
+      cases.map((both) => limited(...both)),
+      ["n2,n3", "n2,n3", "n2", "n2", ""],
+    );
+  });
+
+  it("are none unless the guest was running when its host vanished", () => {
+    for (const end of ["Stopped", "Unobserved", "Running"]) {
+      assert.deepEqual([usable({ end }), judged({ end }).reason], ["", "ConsentNeeded"]);
+      assert.equal(usable({ end, accepted: "c1" }), "n2,n3");
+      assert.equal(usable({ end, spec: { failoverPolicy: "PreferAvailability" } }), "n2,n3");
+    }
+    assert.equal(judged({ end: "Running", state: "Started" }).reason, "Copied");
+    assert.match(judged({ end: "Stopped", state: "Stopped" }).message, /before the guest stopped on n1: if n1 is lost/);
+  });
+
+  it("are none while its host is up and its pool has failed, unless a user consents", () => {
+    const [up, paused] = [
+      { end: "Running", state: "Started" },
+      { type: "Ready", status: "False", reason: "NoSpace" },
+    ];
+    assert.equal(judged({ ...up, pool: "Full" }).reason, "Copied");
+    for (const failed of [{ pool: "Full", ready: paused }, { pool: "Suspended" }, { pool: "Missing" }]) {
+      assert.deepEqual([usable({ ...up, ...failed }), judged({ ...up, ...failed }).reason], ["", "ConsentNeeded"]);
+      assert.equal(usable({ ...up, ...failed, accepted: `started-${START}` }), "n2,n3");
+    }
+    assert.equal(usable({ end: "Stopped", accepted: `started-${START}` }), "", "the pool has recovered since");
+  });
+});
+
 describe("a volume whose disk is on another node than the guest ran on", () => {
   const leftBehind = (entry, { nodeName = "n1", hotPlug = "Enabled", names = ["root", "data"] } = {}) => {
     const guest = {
@@ -86,7 +176,7 @@ describe("a volume whose disk is on another node than the guest ran on", () => {
         volumes: [{ name: "root" }, { name: "data", lastNodeName: "n2", ...entry }],
       },
     };
-    const places = { cluster, inventories: [], nodes, ranUntil: () => at(55), wallMs: at(55) };
+    const places = { cluster, inventories: [], nodes, ranUntil: () => at(55), runEnd, wallMs: at(55) };
     return dataOf(web1().resource, guest, jobs, places).leftBehind?.node;
   };
 
@@ -116,7 +206,7 @@ describe("a guest on a failed storage", () => {
     };
     const inventories = [{ metadata: { name: "n1" }, status: { storages } }];
     const times = { ranUntil: () => at(55), reportedUntil: () => at(55) - 10_000, wallMs: at(55) };
-    const places = { cluster, inventories, nodes, ...times, ...others };
+    const places = { cluster, inventories, nodes, runEnd, ...times, ...others };
     return dataOf(web1({ limit: 60 }).resource, guest, [], places).oldestData;
   };
   const downSince = (minute, reason = "NoSpace") => ({ status: "False", reason, lastTransitionTime: time(minute) });

@@ -10,6 +10,8 @@ export function limitTo(
   const oldestData = Math.min(
     ...Object.values(data).flatMap((copy) => (copy.is === "Older" && accepts(copy) ? copy.time : [])),
   );
+  if (Object.values(data).every((copy) => copy.is !== "Older" || copy.time < oldestData || accepts(copy)))
+    return { data, oldestData };
   const dated = Object.entries(data).map(([node, copy]) => [
     node,
     copy.is === "Older" && !accepts(copy) ? { ...copy, time: Math.min(copy.time, oldestData - 1) } : copy,

@@ -1,7 +1,7 @@
 import { findCondition, type Guest, type HAResource } from "../../crds/index.ts";
 import { counter, gauge, histogram } from "../../lib/kube/index.ts";
 import { named } from "../../lib/named.ts";
-import { FRESH } from "./data-loss.ts";
+import { FRESH } from "./freshness.ts";
 import {
   AFTER_FAILURE,
   type CrmState,

@@ -15,6 +15,7 @@ import { type ConfirmedOff, fencingInForce, isStillOff, maySwitchOff } from "./d
 import { type LeasePosition, regressionOf } from "./lease-regression.ts";
 import { type SampleInput, samplesOf, tokenOf } from "./lease-samples.ts";
 import { leaseOf } from "./objects.ts";
+import { absentSinceColdStart, type ColdStart } from "./run-ends.ts";
 import { RunTimes, type Seen } from "./run-times.ts";
 import { vacatedIn } from "./running.ts";
 import {
@@ -125,7 +126,12 @@ export class LeaseObserver {
       return [proven, confirmedOff, confirmedBy, this.#isSilent(name, now), this.#staysReleased(name)];
     });
     const seen = [members, confirmed, alive, spokeAt.keys()].map((names) => [...names]);
-    this.#verdict = [quorate, quorumOverride, ...seen, this.returns, abandoned, proofs].join("|");
+    const absent = JSON.stringify([...this.#absent(input.leases, membership)]);
+    this.#verdict = [quorate, quorumOverride, ...seen, this.returns, abandoned, proofs, absent].join("|");
+  }
+
+  #absent(leases: readonly Lease[], { members, spokeAt }: MembershipView): Map<string, ColdStart> {
+    return absentSinceColdStart(leases, (node) => members.has(node) && spokeAt.has(node));
   }
 
   /** The guests known to be stopped on a rebooted host. Undefined unless it has lacked its agent for `ABANDONED_MS`. */
@@ -234,7 +240,9 @@ export class LeaseObserver {
   }
 
   observations(input: ObserverInput, now: Milliseconds): Map<string, NodeObservation> {
-    const { members, confirmed, alive, spokeAt } = this.membership(now);
+    const membership = this.membership(now);
+    const { members, confirmed, alive, spokeAt } = membership;
+    const absent = this.#absent(input.leases, membership);
     return new Map(
       input.nodes.map((node) => {
         const { name } = node.metadata;
@@ -244,7 +252,9 @@ export class LeaseObserver {
         const spoke = spokeAt.get(name);
         const isInDoubt = spoke === undefined && Object.hasOwn(this.#observations, name) && !this.#isSilent(name, now);
         const fenceTime = input.mayRunOverride?.includes(name) ? undefined : this.#parametersOf(name)?.fenceDelay;
+        const coldStart = absent.get(name);
         const observed = {
+          ...(coldStart && { coldStart }),
           member: isMember,
           ...(isMember && !confirmed.has(name) && { memberInDoubt: true }),
           ...(isMember && isInDoubt && { agentInDoubt: true }),

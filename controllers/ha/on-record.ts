@@ -3,13 +3,16 @@ import {
   type ClusterNode,
   findCondition,
   type Guest,
+  guestsByName,
   type HAResource,
   NOT_CONFIRMED,
   resourcesOf,
   wantsMaintenance,
 } from "../../crds/index.ts";
 import { stateOnRecord } from "./beginning.ts";
+import { FRESH } from "./freshness.ts";
 import type { ClusterObjects } from "./objects.ts";
+import type { RunEnd } from "./run-ends.ts";
 import { mayOutliveReset } from "./run-times.ts";
 import type { CrmState, CrmView } from "./step/index.ts";
 import { crmView, type NodeObservation } from "./view.ts";
@@ -36,6 +39,7 @@ export function onRecord(stored: ClusterObjects, wallMs: number): { state: CrmSt
     requests: [],
     ranUntil: (node, guest) => ranUntil(node, guest, stored, wallMs),
     reportedUntil: (node) => reportedUntil(node, stored, wallMs),
+    runEnd: (_, guest) => runEnd(guestsByName(stored.guests).get(guest), resources.get(guest)),
     wallMs,
     withIncomplete: true,
   });
@@ -66,6 +70,13 @@ function ranUntil(node: string, guest: string, stored: ClusterObjects, wallMs: n
   const fenced = Date.parse(lastFence?.fenceTime ?? "");
   const isOff = fenced >= Date.parse(startTime);
   return Math.max(lost, (isOff ? fenced : wallMs) - (timings?.fenceDelay?.milliseconds ?? 0));
+}
+
+/** Estimates from statuses what the Leases show. During a failover, the CRM's verdict is in the condition Fresh. */
+function runEnd(guest: Guest | undefined, resource: HAResource | undefined): RunEnd {
+  if (resource?.status?.state === "Recovery")
+    return findCondition(resource, FRESH)?.reason === "ConsentNeeded" ? "Stopped" : "Vanished";
+  return guest?.status?.state === "Stopped" ? "Stopped" : "Running";
 }
 
 function reportedUntil(name: string, { nodes }: ClusterObjects, wallMs: number): number {

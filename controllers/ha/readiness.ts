@@ -14,7 +14,8 @@ import {
 } from "../../crds/index.ts";
 import { named } from "../../lib/named.ts";
 import type { Finding } from "../conditions.ts";
-import { FRESH, freshness, updatedNodes } from "./data-loss.ts";
+import { updatedNodes } from "./age-limits.ts";
+import { FRESH, freshness } from "./freshness.ts";
 import type { ClusterObjects } from "./objects.ts";
 import { nodesThatRun } from "./running.ts";
 import { answerOf, type CrmEffect, type CrmStepResult, type CrmView, type GuestRecord, rulesOf } from "./step/index.ts";
@@ -81,8 +82,13 @@ export function observationOf(
     const data = (guest !== undefined && hadDisks(guest) && named(view.guests, name)) || {};
     const fresh: GuestObservation["fresh"] = (resource, record) =>
       freshness(resource, record, data, mayTake(name), updatedNodes(jobs.get(name) ?? []), maySend);
-    return { guest, runsOn, heard, lost, remark, fresh };
+    const waits = named(view.nodes, node)?.isAwaited && coldStartRemark(node, objects.cluster.metadata.namespace);
+    return { guest, runsOn, heard, lost, remark: remark || waits || "", fresh };
   };
+}
+
+function coldStartRemark(node: string, namespace = ""): string {
+  return `. All hosts were off, so HA waits up to five minutes for ${node}. If it stays off: kubectl quorate confirm-off ${node} -n ${namespace}`;
 }
 
 /** Returns a lookup of the highest mirror epoch on a guest's disks, on the node where it last ran; 0 if none. */

@@ -126,6 +126,7 @@ class Restored {
       observations: this.observer.observations(input, this.now),
       requests: [],
       ranUntil: () => 0,
+      runEnd: () => "Running",
       wallMs: 0,
     });
     this.last = crmStep(this.state, view, this.now, DEFAULT_CRM_PARAMETERS);

@@ -15,7 +15,7 @@ import {
 import { type ResourceType, rfc3339 } from "../../lib/kube/index.ts";
 import { type Conditioned, conditionWrite, type Finding } from "../conditions.ts";
 import { apart, type CacheSnapshot, type Controller, type Moment, type Plan } from "../runtime/index.ts";
-import { FRESH } from "./data-loss.ts";
+import { FRESH } from "./freshness.ts";
 import { awaitsAgent, initialReadyWrite } from "./guest-status.ts";
 import { isEnded } from "./migrations.ts";
 import { isQueued, queuedWrite } from "./queued.ts";

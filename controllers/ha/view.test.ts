@@ -33,6 +33,7 @@ function view(
     observations: new Map(),
     requests: [],
     ranUntil: () => 0,
+    runEnd: () => "Running",
     wallMs: 0,
   });
 }

@@ -34,6 +34,7 @@ import { insistsOnLive, LiveMigrationView } from "./live-moves.ts";
 import { type ClusterObjects, leaseOf } from "./objects.ts";
 import { groupsOf, policyOf, rulesOf } from "./placement-view.ts";
 import { isQueued } from "./queued.ts";
+import type { ColdStart } from "./run-ends.ts";
 import { guestsIn, holderOf } from "./running.ts";
 import type {
   AgentMode,
@@ -63,9 +64,10 @@ export interface NodeObservation {
   readonly reportsRestore?: boolean;
   readonly staysReleased?: boolean;
   readonly abandoned?: readonly string[];
+  readonly coldStart?: ColdStart;
 }
 
-export interface ViewInput extends Pick<DataPlaces, "ranUntil" | "reportedUntil"> {
+export interface ViewInput extends Pick<DataPlaces, "ranUntil" | "reportedUntil" | "runEnd"> {
   readonly objects: ClusterObjects;
   readonly incarnation: string;
   readonly quorate: boolean;
@@ -145,6 +147,7 @@ function nodeView(name: string, input: ViewInput): NodeView {
     ...(guests === undefined ? {} : { guests }),
     ...(guests === undefined && listed !== undefined && holder !== "none" && { lastGuests: listed }),
     ...(observed?.abandoned && { abandoned: observed.abandoned }),
+    ...(observed?.coldStart?.isAwaited && !observed.member && !observed.fence.confirmedOff && { isAwaited: true }),
     hardwareFencing: observed?.maySwitchOff === true,
     ...(observed?.guestsWait === true ? { guestsWait: true } : {}),
     ...(observed?.fenceTime === undefined ? {} : { fenceTime: observed.fenceTime }),
@@ -192,7 +195,7 @@ const nodeOffers = new Memo<object>();
  * stays under HA if they are deleted later.
  */
 function guestViews(
-  { objects, spentResults, ranUntil, reportedUntil, wallMs, withIncomplete }: ViewInput,
+  { objects, spentResults, ranUntil, reportedUntil, runEnd, wallMs, withIncomplete }: ViewInput,
   running: ReadonlyMap<string, readonly string[]>,
   moves: LiveMigrationView,
 ): Record<string, GuestView> {
@@ -201,7 +204,7 @@ function guestViews(
   const jobs = jobsByGuest(objects.jobs);
   const nodes = objects.nodes.map(({ metadata }) => metadata.name);
   const { cluster, inventories } = objects;
-  const places = Object.freeze({ cluster, inventories, nodes, ranUntil, reportedUntil, wallMs });
+  const places = Object.freeze({ cluster, inventories, nodes, ranUntil, reportedUntil, runEnd, wallMs });
   const incomplete = new Set(
     (withIncomplete ? [] : complaints(objects)).map((complaint) => complaint.resource.metadata.name),
   );

@@ -40,9 +40,58 @@ export const BEAT_ANNOTATION = "quorate.dev/beat";
 export const VACATED_ANNOTATION = "quorate.dev/vacated";
 
 /** From a node's Lease: the guests that its host stopped for a shutdown and promises not to start, or undefined. */
-export function parseVacated(annotations: Readonly<Record<string, string>> = {}): string[] | undefined {
-  const [beat, ...guests] = annotations[VACATED_ANNOTATION]?.split(" ") ?? [];
-  return beat !== undefined && beat === annotations[BEAT_ANNOTATION] ? guests : undefined;
+export function parseVacated(annotations: Annotations = {}): string[] | undefined {
+  return guestsOfBeat(annotations, VACATED_ANNOTATION);
+}
+
+type Annotations = Readonly<Record<string, string>>;
+
+function guestsOfBeat(annotations: Annotations, name: string): string[] | undefined {
+  const [beat, ...guests] = annotations[name]?.split(" ") ?? [];
+  return beat !== undefined && beat === (annotations[BEAT_ANNOTATION] ?? "") ? guests : undefined;
+}
+
+/**
+ * Lease annotation in which the CRM, as it fences a node, keeps the guests that the agent last listed as running. It has
+ * the format of `VACATED_ANNOTATION`, so the agent's next renewal voids it.
+ */
+export const VANISHED_ANNOTATION = "quorate.dev/vanished";
+
+/** From a node's Lease: the guests that were running when its host vanished. Empty once its agent is back. */
+export function parseVanished(annotations: Annotations = {}): string[] {
+  return guestsOfBeat(annotations, VANISHED_ANNOTATION) ?? [];
+}
+
+/** The value of `VANISHED_ANNOTATION` for a Lease that the CRM takes. It may take the same Lease more than once. */
+export function formatVanished(annotations: Annotations = {}): string {
+  const listed = parseRunningGuests(annotations[GUESTS_ANNOTATION])?.keys() ?? [];
+  return [annotations[BEAT_ANNOTATION] ?? "", ...new Set([...parseVanished(annotations), ...listed])].join(" ");
+}
+
+/** Lease annotation: `UnseenHosts` as JSON. */
+export const UNSEEN_ANNOTATION = "quorate.dev/unseen";
+
+/** The other nodes whose end a host may have missed, because it was off itself. */
+export interface UnseenHosts {
+  readonly bootId: string;
+  /** Until this uptime in ms, the host counts as freshly booted. */
+  readonly waitsUntil: number;
+  /** The nodes that have not been members during this boot. */
+  readonly sinceBoot: readonly string[];
+  /** The nodes that have not been members since the host was last shut down in order. */
+  readonly sinceShutdown: readonly string[];
+}
+
+/** From a node's Lease: the nodes that its host has not seen, and whether it still waits for them. */
+export function parseUnseen(annotations: Annotations = {}) {
+  const { bootId, waitsUntil, sinceBoot, sinceShutdown } = parseObject(annotations[UNSEEN_ANNOTATION] ?? "{}") ?? {};
+  const beat = parseBeat(annotations[BEAT_ANNOTATION]);
+  const isOfBoot = beat !== undefined && beat.bootId === bootId;
+  return {
+    waits: isOfBoot && isAge(waitsUntil) && beat.milliseconds < waitsUntil,
+    sinceBoot: isOfBoot && isNames(sinceBoot) ? sinceBoot : [],
+    sinceShutdown: isOfBoot && isNames(sinceShutdown) ? sinceShutdown : [],
+  };
 }
 
 /** When the agent detected an etcd restore, in RFC 3339. While this is set, the agent begins no operation. */
@@ -55,7 +104,7 @@ export const STORE_WENT_BACK_ANNOTATION = "quorate.dev/store-went-back";
 export const UNVERIFIED_ANNOTATION = "quorate.dev/unverified";
 
 /** Whether the host had ruled out an etcd restore at this renewal of its Lease. */
-export function rulesOutRestore(annotations: Readonly<Record<string, string>> = {}): boolean {
+export function rulesOutRestore(annotations: Annotations = {}): boolean {
   const isUnverified = annotations[UNVERIFIED_ANNOTATION] === annotations[BEAT_ANNOTATION];
   return !isUnverified && !(STORE_WENT_BACK_ANNOTATION in annotations);
 }

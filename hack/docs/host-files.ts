@@ -39,6 +39,7 @@ const FILES: Partial<Record<Name, readonly [content: string, ifDamaged?: string]
   volumeMoves: ["journals of storage moves", "error"],
   volumeSources: ["unused disks of volumes with a source", "the disk is neither replaced nor destroyed"],
   clusterShutdown: ["the guests that ran before a cluster shutdown", "the host boots as after a power cut"],
+  seenHosts: ["the hosts that were seen since the boot and the last shutdown", "this host waits for no slower one"],
   bootOrder: ["guests that wait for their start", "counts as empty"],
   containers: ["settings of running containers", "error for that guest"],
   lease: ["whether this boot was fenced", "error: no guest starts"],

@@ -10,7 +10,7 @@ export function addConsenting(top: Command): void {
   addWaitFlags(
     top
       .command("consent")
-      .description("let a guest fail over once to a copy that is older than spec.maxDataAgeSeconds allows")
+      .description("let a waiting guest fail over once to an older copy, without its last writes")
       .addHelpText("after", examples("consent web1 --wait"))
       .argument("<guest>", "name of the guest", objectName),
     "OnRequest",

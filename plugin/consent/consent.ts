@@ -1,4 +1,4 @@
-import { DATA_LOSS_ANNOTATION, HA_RESOURCES } from "../../crds/index.ts";
+import { consentOf, DATA_LOSS_ANNOTATION, GUESTS, HA_RESOURCES } from "../../crds/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
 import type { KubeApi } from "../../lib/kube/index.ts";
 import { consentRequest } from "../reports/attention.ts";
@@ -8,7 +8,7 @@ import { AS_PLUGIN } from "../shared/field-manager.ts";
 type Api = Pick<KubeApi, "get" | "mergePatch">;
 
 /**
- * Lets a guest of a lost node fail over to older data than its HAResource allows, for this recovery only.
+ * Lets a guest fail over with a loss of data that HA does not accept by itself, for this recovery only.
  * @returns the message for the user
  * @throws QuorateError HAResourceNotFound; NoConsentNeeded if the guest is not waiting for consent
  */
@@ -16,12 +16,13 @@ export async function consent(client: Api, namespace: string, name: string): Pro
   const resource = await client.get(HA_RESOURCES, { namespace, name });
   if (resource === undefined) throw notFound("HAResource", "haresources", name, namespace);
   const { metadata, status } = resource;
-  if (consentRequest(resource) === undefined || status?.command === undefined) {
+  const value = consentOf(resource, await client.get(GUESTS, { namespace, name }));
+  if (consentRequest(resource) === undefined || value === undefined) {
     const why = `see kubectl quorate why ${name} -n ${namespace}`;
     throw new QuorateError("NoConsentNeeded", `${name} does not wait for your consent to older data; ${why}`);
   }
-  const annotations = { [DATA_LOSS_ANNOTATION]: status.command.uid };
+  const annotations = { [DATA_LOSS_ANNOTATION]: value };
   const patch = { metadata: { uid: metadata.uid, annotations } };
   await client.mergePatch(HA_RESOURCES, { namespace, name }, patch, AS_PLUGIN);
-  return `${name}: fails over to a copy on an online node. The disks on ${status.nodeName} keep what it wrote after that`;
+  return `${name}: fails over to a copy on an online node. The disks on ${status?.nodeName} keep what it wrote after that`;
 }

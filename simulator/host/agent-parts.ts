@@ -106,7 +106,13 @@ function withoutRealHost({ consoles: _, ...parts }: GuestParts, simulated: Simul
     ...(!simulated.hasProtection && { health: { check: () => undefined } }),
     // If no guest has volumes, omit the agent's replication and its watches, to speed up the simulation.
     ...(simulated.disks.writers.size === 0 && {
-      replication: { tick: () => undefined, serve: nothing, close: nothing, endpoint: undefined },
+      replication: {
+        canSendLastWrites: async () => true,
+        tick: () => undefined,
+        serve: nothing,
+        close: nothing,
+        endpoint: undefined,
+      },
       sync: undefined,
       recoveryPoints: { reconcile: nothing, close: nothing },
     }),

@@ -232,6 +232,7 @@ class Running {
         isolation: "Reset",
       }),
       isReplaced: async () => false,
+      handOver: { reset() {}, wouldWait: () => [] },
       keeper: {
         arm: order("arm"),
         disarm: order("disarm"),

@@ -183,7 +183,7 @@ export class GuestOwner {
   }
 
   /** Stops the guest, then replicates its last writes to all reachable copies. */
-  async stop(name: string, options: { timeoutSeconds?: number }, signal: AbortSignal): Promise<void> {
+  async stop(name: string, options: { timeoutSeconds?: number; isLeaving?: true }, signal: AbortSignal): Promise<void> {
     const { node, guest: guestOf, inventory, replication } = this.#options;
     await this.#end(name, options, signal);
     const guest = guestOf(name);
@@ -192,7 +192,7 @@ export class GuestOwner {
     // An adopted guest's disks may still lack its run number. A failure to stamp them must not fail the stop.
     if (unstamped(guest, inventory.disksOf(guest), this.#options).length > 0)
       await this.#settle(guest, signal).catch(() => undefined);
-    await replication.finalSync(guest, signal);
+    await replication.finalSync(guest, signal, options.isLeaving);
   }
 
   /** Cuts the power of a guest whose start or stop is in progress. Its last writes are still replicated. */
@@ -273,7 +273,7 @@ export class GuestOwner {
 
   /** Kills a guest that is about to start on another node, then replicates its last writes to all reachable copies. */
   async handOver(name: string, signal: AbortSignal): Promise<void> {
-    await this.stop(name, { timeoutSeconds: 0 }, signal);
+    await this.stop(name, { timeoutSeconds: 0, isLeaving: true }, signal);
   }
 
   /**

@@ -1,6 +1,5 @@
 import {
   type AnyResource,
-  findCondition,
   type Guest,
   guestsBoundTo,
   type HAResource,
@@ -101,7 +100,6 @@ export function guestsHere(
         ...(timeoutSeconds === undefined ? {} : { stopTimeoutSeconds: timeoutSeconds }),
       },
       ...lifecycleOf(resource),
-      ...(findCondition(resource, "Fresh")?.reason === "NoCopy" && { hasNoCopy: true }),
       maxRestarts: resource.spec.maxRestarts,
       ...(resource.spec.recoveryPriority === 0 ? {} : { priority: resource.spec.recoveryPriority }),
       owner: objects.get(name)?.status?.nodeName ?? "",

@@ -11,6 +11,7 @@ import {
   reportLater,
   reportWithoutAge,
   silencesIn,
+  UNSEEN_ANNOTATION,
 } from "../../../crds/index.ts";
 import type { LrmOptions, Observed } from "./lrm-options.ts";
 import type { Beat } from "./node-lease.ts";
@@ -96,6 +97,7 @@ export class Heartbeat {
         [MEMBERSHIP_ANNOTATION]: reportLater(inputs.membership, this.#options.clock.elapsedMs() - inputs.observedAt),
         [MODE_ANNOTATION]: this.mode,
         [GUESTS_ANNOTATION]: formatRunningGuests(inputs.processes),
+        ...(inputs.unseen !== undefined && { [UNSEEN_ANNOTATION]: inputs.unseen }),
         ...(inputs.moves !== undefined && { [MOVES_ANNOTATION]: inputs.moves }),
       }),
     };

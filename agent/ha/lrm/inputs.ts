@@ -15,7 +15,7 @@ import type { Membership } from "../../cluster/membership/index.ts";
 import type { NodeContext } from "../../context.ts";
 import type { GuestWatch } from "../../guests/drivers/index.ts";
 import type { LiveMigrations } from "../../guests/migration/index.ts";
-import type { ClusterStartup, ShutdownWatch } from "../shutdown/index.ts";
+import type { ClusterStartup, HostSightings, ShutdownWatch } from "../shutdown/index.ts";
 import type { KeeperSupervisor } from "../watchdog/index.ts";
 import { boundHere, effectiveResources, guestsHere } from "./guests.ts";
 import type { LrmInputs } from "./lrm-options.ts";
@@ -28,6 +28,7 @@ export interface LrmInputSources {
   readonly mirrors?: { isStandby(guest: string): boolean | undefined } | undefined;
   readonly shutdown: ShutdownWatch;
   readonly startup: ClusterStartup;
+  readonly sightings: Pick<HostSightings, "report">;
   readonly membership: Pick<Membership, "hasLeft">;
 }
 
@@ -56,6 +57,7 @@ export function readInputs({ node, caches }: NodeContext, parts: LrmInputSources
   return {
     quorate: corosync.quorate(),
     membership: corosync.membership(self?.status?.nodeId ?? 0),
+    unseen: parts.sightings.report(),
     processes,
     ...(moves && { moves: formatMoves(moves.reports((name) => keeper.isGuarding && isUnderHa(name))) }),
     hasIncomingMigration: incoming.some(isUnderHa),

@@ -4,6 +4,7 @@ import type { IsolationPolicy, RunningGuests } from "../../../crds/index.ts";
 import type { EventInput } from "../../../lib/kube/index.ts";
 import type { NodeContext } from "../../context.ts";
 import type { BootFile } from "./boot-file.ts";
+import type { HandOverCheck } from "./hand-over-check.ts";
 import type { NodeLease } from "./node-lease.ts";
 import type { StartBarring } from "./shutdown-end.ts";
 import type { LrmEvent, LrmParameters, LrmState, LrmView, Outcome, ReportedMode } from "./step/index.ts";
@@ -15,6 +16,8 @@ export interface LrmInputs {
   readonly quorate: boolean;
   /** The corosync membership, serialized for the Lease's annotation. */
   readonly membership: string;
+  /** The hosts that this one has not seen since its boot, serialized for the Lease's annotation. */
+  readonly unseen?: string;
   /** Every guest of this cluster that has, or may have, a process on this host. */
   readonly processes: RunningGuests;
   /** The state of this host's live migrations, serialized for the Lease's annotation. */
@@ -55,6 +58,7 @@ export interface LrmOptions extends Pick<NodeContext, "node" | "clock" | "log"> 
    * @param isNewLoss whether this host had quorum since the last call
    */
   readonly isReplaced: (isNewLoss: boolean) => Promise<boolean>;
+  readonly handOver: Pick<HandOverCheck, "reset" | "wouldWait">;
   /** Starts killing local guests that also run on another node. If that fails, it calls `expire` to reset the host. */
   readonly endStrays: (strays: readonly string[], expire: (why: string) => Promise<void>) => void;
   readonly keeper: {

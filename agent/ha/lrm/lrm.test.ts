@@ -154,6 +154,7 @@ async function live(seconds: number, at: (second: number) => Partial<LrmInputs>,
       ...at(Math.floor(now / 1000)),
     }),
     isReplaced: async () => false,
+    handOver: { reset() {}, wouldWait: () => [] },
     keeper: {
       renewing: async (renew) => {
         await parts.beforeRenewal?.(lrm, now / 1000);

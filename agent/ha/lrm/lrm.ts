@@ -134,7 +134,7 @@ export class Lrm {
         disarmed: inputs.disarmed,
         maintenance: inputs.maintenance,
         hasLeft: inputs.hasLeft === true,
-        ...((await this.#isReplaced(inputs)) ? { replaced: true } : {}),
+        ...(await this.#isolation(inputs)),
         ...(inputs.shutdown === undefined ? {} : { shutdown: inputs.shutdown }),
         reportedMode: this.#heartbeat.mode,
         sameRound,
@@ -199,17 +199,25 @@ export class Lrm {
     });
   }
 
-  async #isReplaced({ quorate, isolation, storeReadable }: Observed): Promise<boolean> {
+  async #isolation(inputs: Observed): Promise<Pick<LrmView, "replaced" | "wouldWait">> {
+    const { quorate, isolation, storeReadable, guests } = inputs;
+    const { handOver, isReplaced, lease, node } = this.#options;
     this.#isIsolated = !quorate && isolation !== "Reset";
     this.#hadQuorum ||= quorate;
-    if (quorate || isolation !== "GiveUp" || !storeReadable || !this.#options.lease.isHeld) return false;
+    if (quorate || isolation !== "GiveUp" || !storeReadable || !lease.isHeld) return {};
+    if (this.#hadQuorum) handOver.reset();
     let replaced = false;
     await this.#attempt("see whether others have quorum", async () => {
-      replaced = await this.#options.isReplaced(this.#hadQuorum);
+      replaced = await isReplaced(this.#hadQuorum);
       this.#hadQuorum = false;
       return false;
     });
-    return replaced;
+    // The targets are asked from the loss of quorum on, so that their answers do not delay the failover.
+    const running = guestsUnderHa(inputs).filter(
+      (name) => guests[name]?.node === node && guests[name].running !== false,
+    );
+    const wouldWait = this.#state.isolation ? [] : handOver.wouldWait(running, replaced);
+    return replaced ? { replaced, wouldWait } : {};
   }
 
   get #isListed(): boolean {

@@ -16,6 +16,7 @@ import type { ClusterStartup } from "../shutdown/index.ts";
 import type { KeeperSupervisor } from "../watchdog/index.ts";
 import { BootFile } from "./boot-file.ts";
 import { effectiveResources, knownResults } from "./guests.ts";
+import { HandOverCheck, type HandOverCheckOptions } from "./hand-over-check.ts";
 import { LeaseFile } from "./lease-file.ts";
 import { Lrm } from "./lrm.ts";
 import type { CommandResult, LrmInputs, LrmOptions } from "./lrm-options.ts";
@@ -32,6 +33,7 @@ import { WorkTable } from "./work.ts";
 
 export interface NodeLrmOptions
   extends OperationsParts,
+    Pick<HandOverCheckOptions, "replication">,
     Pick<NodeContext, "node" | "namespace" | "host" | "client" | "clock" | "log" | "caches" | "events"> {
   readonly bootId: string;
   readonly keeper: KeeperSupervisor;
@@ -101,6 +103,7 @@ export class NodeLrm {
       isVerified: () => this.#witnesses.isVerified,
       mayResume: (since) => back.mayResume(since),
       isReplaced: (isNewLoss) => others.continuesWithoutThisHost(isNewLoss),
+      handOver: new HandOverCheck(options),
       endStrays: (found, expire) =>
         strays.reconcile(
           found.filter((name) => !moves.has(name)),

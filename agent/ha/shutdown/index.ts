@@ -11,3 +11,4 @@ export { removeShutdownUnit } from "./install.ts";
 export { isPreparingForShutdown } from "./kind.ts";
 export { Reboots } from "./reboot.ts";
 export { ShutdownWatch } from "./shutdown-watch.ts";
+export { HostSightings } from "./unseen-hosts.ts";

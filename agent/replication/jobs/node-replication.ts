@@ -1,7 +1,9 @@
 import {
   type Guest,
+  isActiveJob,
   isNewestOn,
   isSettlingRestore,
+  jobsByGuest,
   MIGRATIONS,
   type Migration,
   pendingVolumes,
@@ -36,6 +38,8 @@ export interface NodeReplicationOptions extends NodeContext {
   readonly ledger: Pick<Ledger, "knowsLaterRun" | "isNewBoot">;
   readonly mayBeRestored: () => boolean;
   readonly requests: RequestGuard;
+  /** Whether the host is shutting down. */
+  readonly goesDown: () => boolean;
   readonly drivers: Guests;
   readonly guests: GuestWatch;
   /** Whether the guest has no process on this node, and is not being started. */
@@ -63,7 +67,7 @@ const SPARED_MS = 30_000;
 
 /** How soon a target must respond to get a stopped guest's last writes. Long enough to try two of its addresses. */
 const ANSWERS_WITHIN_MS = 3_000;
-/** Time limit for replicating a stopped guest's last writes. After it, the guest may start from an older copy. */
+/** How long a stop waits for the guest's last writes to be sent, on a host that stays. The run continues after that. */
 const LAST_WITHIN_MS = 60_000;
 /** The minimum wait for the remaining targets, once the first target has received a stopped guest's last writes. */
 const OTHERS_WITHIN_MS = 2_000;
@@ -381,9 +385,10 @@ export class NodeReplication {
   /**
    * Replicates the last writes of a guest that has just stopped here, to all targets in parallel. Skips targets that do
    * not answer promptly or have no copy yet. Never throws.
+   * @param isLeaving whether the guest is about to fail over. Then, as at a shutdown, only a stall ends the wait
    * @returns a warning for the user, if the guest has targets and none has received the writes
    */
-  async finalSync(guest: Guest, signal: AbortSignal): Promise<string | undefined> {
+  async finalSync(guest: Guest, signal: AbortSignal, isLeaving = false): Promise<string | undefined> {
     const { node, caches, clock, locks } = this.#options;
     if (locks.isHeld(guest.metadata.name, "Standby", "Activation")) return undefined;
     // A standby cannot compare run numbers, so it would accept outdated disks as the newest.
@@ -406,11 +411,24 @@ export class NodeReplication {
     const wait = (ms: number) => clock.sleep(ms, limit).catch(() => undefined);
     // Once one target has the guest's last writes, the guest can restart there. So limit the wait for slower targets.
     const enough = first.promise.then(() => wait(Math.max(OTHERS_WITHIN_MS, clock.elapsedMs() - beganAt)));
-    await Promise.race([Promise.all(jobs.map(send)), enough, wait(LAST_WITHIN_MS)]);
+    const sent = Promise.race([Promise.all(jobs.map(send)), enough]);
+    await Promise.race([sent, wait(LAST_WITHIN_MS)]);
+    if ((isLeaving || this.#options.goesDown()) && !signal.aborted) await sent;
     over.abort();
     await mirrored;
     if (isSent || this.#options.storages.replicatedVolumes(guest).length === 0) return undefined;
-    return "no copy is known to have this data, so a failover before the next replication may lose it";
+    return "no copy is known to have this data, so a failover before the next replication waits for consent";
+  }
+
+  /** Whether `finalSync` is likely to succeed: a working job's target answers, and has a copy. Never throws. */
+  async canSendLastWrites(guest: Guest, except: readonly string[]): Promise<boolean> {
+    const { node, caches, storages } = this.#options;
+    if (storages.replicatedVolumes(guest).length === 0) return true;
+    const jobs = (jobsByGuest(caches.jobs()).get(guest.metadata.name) ?? []).filter(
+      (job) => isActiveJob(job) && !job.status?.failCount && ![node, ...except].includes(targetOf(job)),
+    );
+    const answers = jobs.map(async (job) => (await this.#hasCopy(targetOf(job), guest)) || Promise.reject());
+    return Promise.any(answers).catch(() => false);
   }
 
   #jobTo(target: string, { metadata }: Pick<Guest, "metadata">): ReplicationJob | undefined {

@@ -11,7 +11,9 @@ import {
   findCondition,
   type Guest,
   guestsByVmid,
+  jobsByGuest,
   type LeftoverDisk,
+  maxDataAgeOf,
   type NodeData,
   requestsRemoval,
   STORE_WENT_BACK,
@@ -212,7 +214,8 @@ export class Inventory {
   #periodOf(vmid: number): number {
     const { caches } = this.#options;
     const name = guestsByVmid(caches.guests()).get(vmid)?.[0]?.metadata.name ?? "";
-    return Math.min(ADVANCE_MS, ((caches.resource(name)?.spec.maxDataAgeSeconds ?? Infinity) * 1000) / 3);
+    const maxAge = maxDataAgeOf(caches.resource(name), jobsByGuest(caches.jobs()).get(name) ?? []) ?? Infinity;
+    return Math.min(ADVANCE_MS, (maxAge * 1000) / 3);
   }
 
   /** Whether a failover may be about to choose a copy, and so needs an up-to-date DiskInventory. */

@@ -51,7 +51,7 @@ export function reconsiderCopy({ id, record, view }: Case, world: World): Change
 
 /**
  * Begins the failover of a guest whose storage has failed, by stopping it; its agent then refuses to restart it. Does
- * nothing if no other node can run the guest, since the storage may recover.
+ * nothing if no other node can run the guest with a loss that is allowed, since the storage may recover.
  */
 export function leaveFailedStorage({ id, record, view }: Case, world: World): Change | undefined {
   const { node } = record;

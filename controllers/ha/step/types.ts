@@ -260,6 +260,8 @@ export interface NodeView {
   readonly spokeAt?: Milliseconds;
   /** The Lease has been watched too briefly to show whether the agent runs, as after a change of the timings. */
   readonly agentInDoubt?: true;
+  /** All hosts were off, and this one may only be booting more slowly. It does not count as lost yet. */
+  readonly isAwaited?: true;
   /** Whether the CRM may use fence devices on the node, which must be out of corosync, with an unresponsive agent. */
   readonly hardwareFencing: boolean;
   /** The node's guests do not fail over automatically, because of `spec.fencing.afterSuccess: None`. */
@@ -345,6 +347,8 @@ export interface GuestView {
   readonly data?: Readonly<Record<string, NodeData>>;
   /** Automatic recovery uses no copy older than this timestamp. If absent, any age is accepted. */
   readonly oldestData?: number;
+  /** Why any loss needs consent, whatever the age of the copies. */
+  readonly consentCause?: "Stopped" | "Unobserved" | "HostIsUp";
   /** `onTargetFailure: Pause` determines `oldestData`, and forbids a live migration. */
   readonly isLimitedByPause?: true;
   /** The target of the guest's last synchronous session. */

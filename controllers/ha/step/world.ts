@@ -73,6 +73,7 @@ export function isLost(world: World, node: string): boolean {
   const away = !view.member && world.now - record.lastOnline >= world.parameters.leastAbsence;
   if (!world.policy.lostOnlyWithProof) return away;
   if (view.lease === "crm" || view.abandoned !== undefined) return true;
+  if (view.isAwaited) return false;
   return (!view.member && view.fence.proven) || (view.hardwareFencing && away);
 }
 

@@ -52,10 +52,10 @@ describe("an isolated host whose peers have quorum", () => {
     assert.deepEqual(effectsOf(unsent, initialLrmState()), [{ type: "handOver", guest: "web", uid: "u1" }]);
   });
 
-  it("lets them run if none has a copy elsewhere, and ends no guest without HA", () => {
-    const alone = { ...web, hasNoCopy: true } as const;
-    assert.deepEqual(effectsOf({ guests: { web: alone } }), []);
-    const ended = effectsOf({ guests: { web: alone, db: web, free: { ...web, withoutHa: "Always" } } });
+  it("lets all run if one would have to wait, and ends no guest without HA", () => {
+    const guests = { web, db: web, free: { ...web, withoutHa: "Always" } } as const;
+    assert.deepEqual(effectsOf({ guests, wouldWait: ["web"] }), []);
+    const ended = effectsOf({ guests, wouldWait: [] });
     assert.deepEqual(
       ended.map((effect) => effect.type === "handOver" && effect.guest),
       ["db", "web"],

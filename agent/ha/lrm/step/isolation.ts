@@ -84,8 +84,8 @@ function abandonedRestarts({ view, effects }: World): string[] {
 }
 
 /**
- * Whether a host without quorum should stop its guests so that they can fail over. False if they would not restart
- * elsewhere: HA is disarmed, HA is suspended for a running guest (`Freeze`, `Ignored`), or none has a copy.
+ * Whether a host without quorum should stop its guests so that they can fail over. False if any would not restart
+ * elsewhere: HA is disarmed or suspended for it (`Freeze`, `Ignored`), or its last writes cannot follow.
  */
 function mayGiveUp(world: World): boolean {
   const { view, state } = world;
@@ -93,8 +93,7 @@ function mayGiveUp(world: World): boolean {
     ({ node, state, running }) =>
       node === view.node && running !== false && (state === "Freeze" || state === "Ignored"),
   );
-  const running = runningHere(view).map((id) => named(view.guests, id));
-  if (state.isolation === undefined && running.length > 0 && running.every((guest) => guest?.hasNoCopy)) return false;
+  if (state.isolation === undefined && runningHere(view).some((id) => view.wouldWait?.includes(id))) return false;
   const isAsked = view.replaced === true && view.storeReadable && !view.disarmed && state.shutdownPlan === undefined;
   return isAsked && holdsLease(world) && !view.watchdog.expiring && !stays;
 }

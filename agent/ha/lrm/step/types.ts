@@ -28,8 +28,6 @@ export interface LrmGuestView {
   readonly withoutHa?: WithoutHa;
   /** Set if the guest is not under HA and has no pending CRM command: the action is `None`, or has a result. */
   readonly isSettled?: true;
-  /** No eligible failover node has a copy of the guest's data. */
-  readonly hasNoCopy?: true;
   readonly maxRestarts: number;
   /** Guests with a higher priority are handled first. Defaults to 0. */
   readonly priority?: number;
@@ -166,6 +164,8 @@ export interface LrmView {
   readonly hasLeft?: boolean;
   /** Set if the other hosts have quorum without this one, and `spec.ha.isolation` requires stopping its guests. */
   readonly replaced?: boolean;
+  /** The guests that could not start elsewhere if they were stopped now. Set together with `replaced`. */
+  readonly wouldWait?: readonly string[];
   /** This agent, or its host, is asked to stop. */
   readonly shutdown?: {
     readonly kind: ShutdownKind;
