@@ -29,6 +29,7 @@ import type { FenceConfirmation } from "./cluster-watch.ts";
 import { type ProvenFence, type StatusContext, writeOf } from "./effect-writes.ts";
 import { rebind } from "./guest-status.ts";
 import { type ClusterObjects, leaseOf } from "./objects.ts";
+import { type IsLive, reportedItsEnd } from "./run-ends.ts";
 import { type CrmEffect, REBOOTED } from "./step/index.ts";
 import { lockOf } from "./view.ts";
 
@@ -41,6 +42,7 @@ export interface ApplyContext extends StatusContext {
   readonly mayAct: () => boolean;
   /** Checks again, with freshly read Leases, that the node is proven to be off. */
   readonly confirmFence: (node: string, leases: readonly Lease[]) => FenceConfirmation;
+  readonly isLive: IsLive;
   readonly fences: Map<string, ProvenFence>;
   readonly commands: KnownCommands;
   readonly signal: AbortSignal;
@@ -120,10 +122,11 @@ async function take(
   }
   const { confirmedBy, rebooted, reasons: why, proof } = await confirm(node, context);
   requireMayAct(context);
+  const isCurrent = reportedItsEnd(node, objects.leases, context.isLive);
   // Update the Lease's list of running guests. A host that is confirmed to be powered off runs none.
   const annotations = {
     [GUESTS_ANNOTATION]: confirmedBy === undefined ? survivors(lease, objects, remaining) : "{}",
-    [VANISHED_ANNOTATION]: formatVanished(lease.metadata.annotations),
+    [VANISHED_ANNOTATION]: formatVanished(lease.metadata.annotations ?? {}, isCurrent),
   };
   const claim = { holder: CRM_HOLDER, durationSeconds: 3600, annotations };
   // This compare-and-swap fails if the agent has renewed the Lease since the node was proven off.

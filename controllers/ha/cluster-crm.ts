@@ -316,7 +316,6 @@ export class ClusterCrm {
     const { observer } = this.#watch;
     const requests = sameRound ? [] : this.#migrations.requests(objects, before);
     const declared = new Set(objects.nodes.map(({ metadata }) => metadata.name));
-    const observations = observer.observations(this.#observed(objects, now.wallMs), leasesAt);
     return crmView({
       objects: { ...objects, inventories: this.#watch.copyTimes.corrected(objects, now) },
       incarnation: this.#beginning,
@@ -324,12 +323,12 @@ export class ClusterCrm {
       storeWentBack: observer.returns,
       strangers: [...observer.configuredNodes(leasesAt)].filter((name) => !declared.has(name)),
       sameRound,
-      observations,
+      observations: observer.observations(this.#observed(objects, now.wallMs), leasesAt),
       requests,
       // If this leader has not observed the node yet, assume that the guest ran until now: the worst-case data loss.
       ranUntil: (node, guest) => wallAt(now, Math.min(observer.runTimes.until(node, guest) ?? Infinity, now.elapsedMs)),
       reportedUntil: (node) => wallAt(now, observer.lastAliveAt(node) ?? -Infinity),
-      runEnd: (node, guest) => runEndOf(guest, node, objects.leases, observations.get(node)?.coldStart),
+      runEnd: (node, guest) => runEndOf(guest, node, objects.leases),
       wallMs: now.wallMs,
       spentResults: this.#spentResults,
     });
@@ -374,6 +373,7 @@ export class ClusterCrm {
           clock.elapsedMs(),
           clock.wallMs(),
         ),
+      isLive: (node) => view.nodes[node]?.member === true && view.nodes[node].spokeAt !== undefined,
       fences: this.#fences,
       commands: this.#commands,
       word: (disarm) => ({ leader, disarm, awaited, unrecoverable, quorate: view.quorate }),

@@ -3,18 +3,20 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { findCondition, GUESTS, HA_RESOURCES, LEDGER_ANNOTATION } from "../../crds/index.ts";
+import { findCondition, GUESTS, GUESTS_ANNOTATION, HA_RESOURCES, LEDGER_ANNOTATION } from "../../crds/index.ts";
 import { registry } from "../../lib/kube/index.ts";
 import { consent } from "../../plugin/consent/consent.ts";
 import { CrmWorld, memoryServer } from "./testing/index.ts";
 
 const HOUR_MS = 3_600_000;
+const RUNS = { [GUESTS_ANNOTATION]: '{"web":""}' };
 
 test("a guest that would lose too much waits for its node or for a person's consent, and goes where its copy is", async () => {
   const world = new CrmWorld({ server: memoryServer(), namespace: "old", nodes: ["n1", "n2", "n3"] });
   await world.start();
   await world.guest("web", "n1", { maxDataAgeSeconds: 600 });
   await world.copy("web", "n3", HOUR_MS);
+  world.annotations.set("n1", RUNS);
   const seen = async () => {
     const resource = await world.get(HA_RESOURCES, "web");
     return [resource.status?.state, resource.status?.nodeName, findCondition(resource, "Fresh")?.reason];
@@ -36,6 +38,7 @@ test("a failover chooses no copy until the controllers have ordered the guest's 
   await world.start();
   await world.guest("web", "n1");
   await world.copy("web", "n3", 0);
+  world.annotations.set("n1", RUNS);
   const { metadata } = await world.get(GUESTS, "web");
   const record = (status) =>
     world.client.mergePatch(GUESTS, metadata, { status }, { fieldManager: "test", subresource: "status" });
@@ -60,6 +63,7 @@ test("a copy on a node that the group forbids counts only if an allowed node can
   await world.guest("web", "n1", { groupName: "two" });
   const metric = () => registry.getSingleMetricAsString("quorate_ha_guest_without_fresh_copy");
   await world.copy("web", "n3", 0);
+  world.annotations.set("n1", RUNS);
   world.membership(["n1", "n3"]);
   await world.pass(12);
   assert.match(await metric(), /namespace="group",guest="web",reason="NoCopy"} 1/);

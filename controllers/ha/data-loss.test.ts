@@ -142,13 +142,13 @@ describe("the copies that a failover may use by default", () => {
   });
 
   it("are none unless the guest was running when its host vanished", () => {
-    for (const end of ["Stopped", "Unobserved", "Running"]) {
+    for (const end of ["Stopped", "Running"]) {
       assert.deepEqual([usable({ end }), judged({ end }).reason], ["", "ConsentNeeded"]);
       assert.equal(usable({ end, accepted: "c1" }), "n2,n3");
       assert.equal(usable({ end, spec: { failoverPolicy: "PreferAvailability" } }), "n2,n3");
     }
     assert.equal(judged({ end: "Running", state: "Started" }).reason, "Copied");
-    assert.match(judged({ end: "Stopped", state: "Stopped" }).message, /before the guest stopped on n1: if n1 is lost/);
+    assert.match(judged({ end: "Stopped", state: "Stopped" }).message, /may have stopped the guest in order: if n1 is lost/);
   });
 
   it("are none while its host is up and its pool has failed, unless a user consents", () => {

@@ -110,12 +110,12 @@ function consentCauseOf(
   node: string,
 ): Data["consentCause"] {
   if (end === "Vanished") return undefined;
-  if (end === "Unobserved") return end;
   // A guest that allocates no space keeps working on a full pool.
   const isUnharmed = own?.is === "StorageFailed" && own.isFull && findCondition(guest, "Ready")?.status !== "False";
   if (own?.is !== "Newest" && !(isUnharmed && end === "Running")) return "HostIsUp";
   const isRefused = status?.state === "Recovery" && status.nodeName === node;
-  return end === "Stopped" || isRefused ? "Stopped" : undefined;
+  if (end === "Running" && !isRefused) return undefined;
+  return guest.status?.state === "Stopped" ? "Stopped" : "Unobserved";
 }
 
 /** After an etcd restore, a host can report the disks of an erased run, and be lost before it publishes its ledger. */

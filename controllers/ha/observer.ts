@@ -15,7 +15,7 @@ import { type ConfirmedOff, fencingInForce, isStillOff, maySwitchOff } from "./d
 import { type LeasePosition, regressionOf } from "./lease-regression.ts";
 import { type SampleInput, samplesOf, tokenOf } from "./lease-samples.ts";
 import { leaseOf } from "./objects.ts";
-import { absentSinceColdStart, type ColdStart } from "./run-ends.ts";
+import { awaitedHosts } from "./run-ends.ts";
 import { RunTimes, type Seen } from "./run-times.ts";
 import { vacatedIn } from "./running.ts";
 import {
@@ -126,12 +126,8 @@ export class LeaseObserver {
       return [proven, confirmedOff, confirmedBy, this.#isSilent(name, now), this.#staysReleased(name)];
     });
     const seen = [members, confirmed, alive, spokeAt.keys()].map((names) => [...names]);
-    const absent = JSON.stringify([...this.#absent(input.leases, membership)]);
-    this.#verdict = [quorate, quorumOverride, ...seen, this.returns, abandoned, proofs, absent].join("|");
-  }
-
-  #absent(leases: readonly Lease[], { members, spokeAt }: MembershipView): Map<string, ColdStart> {
-    return absentSinceColdStart(leases, (node) => members.has(node) && spokeAt.has(node));
+    const awaited = awaitedHosts(input.leases, (node) => members.has(node) && spokeAt.has(node));
+    this.#verdict = [quorate, quorumOverride, ...seen, this.returns, abandoned, proofs, awaited].join("|");
   }
 
   /** The guests known to be stopped on a rebooted host. Undefined unless it has lacked its agent for `ABANDONED_MS`. */
@@ -240,9 +236,8 @@ export class LeaseObserver {
   }
 
   observations(input: ObserverInput, now: Milliseconds): Map<string, NodeObservation> {
-    const membership = this.membership(now);
-    const { members, confirmed, alive, spokeAt } = membership;
-    const absent = this.#absent(input.leases, membership);
+    const { members, confirmed, alive, spokeAt } = this.membership(now);
+    const awaited = awaitedHosts(input.leases, (node) => members.has(node) && spokeAt.has(node));
     return new Map(
       input.nodes.map((node) => {
         const { name } = node.metadata;
@@ -252,10 +247,9 @@ export class LeaseObserver {
         const spoke = spokeAt.get(name);
         const isInDoubt = spoke === undefined && Object.hasOwn(this.#observations, name) && !this.#isSilent(name, now);
         const fenceTime = input.mayRunOverride?.includes(name) ? undefined : this.#parametersOf(name)?.fenceDelay;
-        const coldStart = absent.get(name);
         const observed = {
-          ...(coldStart && { coldStart }),
           member: isMember,
+          ...(awaited.includes(name) && !isMember && !fence.confirmedOff && { isAwaited: true }),
           ...(isMember && !confirmed.has(name) && { memberInDoubt: true }),
           ...(isMember && isInDoubt && { agentInDoubt: true }),
           // An agent that reports an etcd restore reacquires its released Lease only after the CRM has settled that.

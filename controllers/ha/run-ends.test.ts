@@ -5,22 +5,23 @@ import {
   CRM_HOLDER,
   formatVanished,
   GUESTS_ANNOTATION,
+  MEMBERSHIP_ANNOTATION,
   nodeLeaseName,
   UNSEEN_ANNOTATION,
   VANISHED_ANNOTATION,
 } from "../../crds/index.ts";
-import { absentSinceColdStart, runEndOf } from "./run-ends.ts";
+import { awaitedHosts, reportedItsEnd, runEndOf } from "./run-ends.ts";
 
 const lease = (node, annotations, holderIdentity = `${node}/boot`) => ({
   metadata: { name: nodeLeaseName(node), annotations: { [BEAT_ANNOTATION]: "boot:1000", ...annotations } },
   spec: { holderIdentity },
 });
-const taken = ({ metadata: { annotations } }) =>
-  lease("n1", { [GUESTS_ANNOTATION]: "{}", [VANISHED_ANNOTATION]: formatVanished(annotations) }, CRM_HOLDER);
+const taken = ({ metadata: { annotations } }, isCurrent = true) =>
+  lease("n1", { [GUESTS_ANNOTATION]: "{}", [VANISHED_ANNOTATION]: formatVanished(annotations, isCurrent) }, CRM_HOLDER);
 
 describe("the end of a guest's run", () => {
   const held = lease("n1", { [GUESTS_ANNOTATION]: '{"web":""}' });
-  const ends = (one, coldStart) => ["web", "db"].map((guest) => runEndOf(guest, "n1", [one], coldStart));
+  const ends = (one) => ["web", "db"].map((guest) => runEndOf(guest, "n1", [one]));
 
   it("follows from the last list of its agent, however often the Lease is taken", () => {
     assert.deepEqual(ends(held), ["Running", "Stopped"]);
@@ -33,32 +34,48 @@ describe("the end of a guest's run", () => {
     assert.deepEqual(ends(renewed), ["Stopped", "Stopped"]);
   });
 
-  it("is unknown if the other hosts were shut down meanwhile", () => {
-    assert.equal(ends(taken(held), { followsShutdown: true })[0], "Unobserved");
-    assert.equal(ends(taken(held), { followsShutdown: false })[0], "Vanished");
+  it("is no vanishing if that list was outdated", () => {
+    assert.deepEqual(ends(taken(held, false)), ["Stopped", "Stopped"]);
   });
 });
 
-describe("a host that is absent since a cold start", () => {
-  const reporting = (node, more) =>
-    lease(node, {
-      [UNSEEN_ANNOTATION]: JSON.stringify({ bootId: "boot", waitsUntil: 1001, sinceBoot: ["n1"], ...more }),
-    });
-  const n1 = (leases, live = ["n2", "n3"]) => absentSinceColdStart(leases, (node) => live.includes(node)).get("n1");
+const booted = (node, more) =>
+  lease(node, {
+    [UNSEEN_ANNOTATION]: JSON.stringify({ bootId: "boot", waitsUntil: 1001, sinceBoot: ["n1"], ...more }),
+  });
+const isLive = (node) => node !== "n1";
 
-  it("is one that no running host has seen in its boot", () => {
-    assert.deepEqual(n1([reporting("n2"), reporting("n3")]), { isAwaited: true, followsShutdown: false });
-    for (const witness of [lease("n3"), reporting("n3", { sinceBoot: [] }), reporting("n3", { bootId: "earlier" })])
-      assert.equal(n1([reporting("n2"), witness]), undefined);
+describe("a host is awaited", () => {
+  it("if no running host has seen it in its boot", () => {
+    assert.deepEqual(awaitedHosts([booted("n2"), booted("n3")], isLive), ["n1"]);
+    for (const witness of [lease("n3"), booted("n3", { sinceBoot: [] }), booted("n3", { bootId: "earlier" })])
+      assert.deepEqual(awaitedHosts([booted("n2"), witness], isLive), []);
   });
 
-  it("is awaited until the last host to boot has waited", () => {
-    const waited = (node) => reporting(node, { waitsUntil: 1000 });
-    assert.equal(n1([waited("n2"), reporting("n3")]).isAwaited, true);
-    assert.equal(n1([waited("n2"), waited("n3")]).isAwaited, false);
+  it("until the last host to boot has waited", () => {
+    const waited = (node) => booted(node, { waitsUntil: 1000 });
+    assert.deepEqual(awaitedHosts([waited("n2"), booted("n3")], isLive), ["n1"]);
+    assert.deepEqual(awaitedHosts([waited("n2"), waited("n3")], isLive), []);
+  });
+});
+
+describe("a lost host has reported its end", () => {
+  const renewed = (one, seconds) => ({ ...one, spec: { renewTime: new Date(seconds * 1000).toISOString() } });
+  const heardUntil = (node, seconds) => {
+    const report = { ringId: "1", quorate: true, members: [2], nodeId: 2, silences: { n1: (200 - seconds) * 1000 } };
+    return renewed(lease(node, { [MEMBERSHIP_ANNOTATION]: JSON.stringify(report) }), 200);
+  };
+  const judged = (...others) => reportedItsEnd("n1", [renewed(lease("n1"), 100), ...others], isLive);
+
+  it("unless all witnesses heard it long after its last renewal", () => {
+    assert.equal(judged(heardUntil("n2", 102), heardUntil("n3", 150)), true);
+    assert.equal(judged(heardUntil("n2", 116), heardUntil("n3", 150), booted("n4")), false);
   });
 
-  it("follows a shutdown that any host reports, even one whose agent is restarting", () => {
-    assert.equal(n1([reporting("n2"), reporting("n3", { sinceShutdown: ["n1"] })], ["n2"]).followsShutdown, true);
+  it("unless it has no witness, and another host was shut down in order", () => {
+    const afterShutdown = booted("n3", { sinceShutdown: ["n1"] });
+    assert.equal(judged(booted("n2"), booted("n3")), true);
+    assert.equal(judged(booted("n2"), afterShutdown), false);
+    assert.equal(judged(heardUntil("n2", 100), afterShutdown), true);
   });
 });

@@ -1,44 +1,59 @@
 /** Reads from the nodes' Leases how a guest's last run ended, and which hosts are absent since a cold start. Pure. */
-import { nodeOfLease, parseUnseen, parseVanished } from "../../crds/index.ts";
+import { MEMBERSHIP_ANNOTATION, nodeOfLease, parseNodeMembership, parseUnseen, parseVanished } from "../../crds/index.ts";
 import type { Lease } from "../../lib/kube/index.ts";
 import { onceForEach } from "../../lib/memo.ts";
+import { named } from "../../lib/named.ts";
 import { leaseOf } from "./objects.ts";
 import { guestsIn } from "./running.ts";
 
 /**
  * - `Running`: the node's agent lists the guest, and the node is not fenced.
  * - `Vanished`: the guest was running when its host vanished, and that host is still gone.
- * - `Unobserved`: its host was last seen when hosts were being shut down, so it may have stopped the guest in order.
- * - `Stopped`: anything else.
+ * - `Stopped`: the guest has stopped there, or may have.
  */
-export type RunEnd = "Running" | "Vanished" | "Unobserved" | "Stopped";
+export type RunEnd = "Running" | "Vanished" | "Stopped";
 
-/** What is known of a host that no running host has seen since its own boot. */
-export interface ColdStart {
-  /** The other hosts have booted so recently that this one may only be slower. */
-  readonly isAwaited: boolean;
-  readonly followsShutdown: boolean;
-}
+/** Whether a node is a member whose agent renews its Lease. */
+export type IsLive = (node: string) => boolean;
+
+/** How long a host may outlive its last Lease renewal: a few missed renewals, and the error of two clocks. */
+const UNREPORTED_MS = 15_000;
 
 const unseenIn = onceForEach(({ metadata }: Lease) => parseUnseen(metadata.annotations));
 const vanishedIn = onceForEach(({ metadata }: Lease) => new Set(parseVanished(metadata.annotations)));
 
-/** The hosts that have been absent since all hosts were off. @param isLive whether a node's agent renews its Lease */
-export function absentSinceColdStart(
-  leases: readonly Lease[],
-  isLive: (node: string) => boolean,
-): Map<string, ColdStart> {
-  const live = leases.filter(({ metadata }) => isLive(nodeOfLease(metadata.name) ?? "")).map(unseenIn);
-  const absent = (live[0]?.sinceBoot ?? []).filter((node) => live.every(({ sinceBoot }) => sinceBoot.includes(node)));
-  const isAwaited = live.some(({ waits }) => waits);
-  // A silent agent's last report still counts here, so that its restart cannot make a loss acceptable.
-  const followsShutdown = (node: string) => leases.some((lease) => unseenIn(lease).sinceShutdown.includes(node));
-  return new Map(absent.map((node) => [node, { isAwaited, followsShutdown: followsShutdown(node) }]));
+export function runEndOf(guest: string, node: string, leases: readonly Lease[]): RunEnd {
+  const lease = leaseOf(node, leases);
+  if (lease !== undefined && vanishedIn(lease).has(guest)) return "Vanished";
+  return guestsIn(lease)?.has(guest) ? "Running" : "Stopped";
 }
 
-export function runEndOf(guest: string, node: string, leases: readonly Lease[], coldStart?: ColdStart): RunEnd {
-  const lease = leaseOf(node, leases);
-  if (lease !== undefined && vanishedIn(lease).has(guest))
-    return coldStart?.followsShutdown ? "Unobserved" : "Vanished";
-  return guestsIn(lease)?.has(guest) ? "Running" : "Stopped";
+/** The hosts that no running host has seen since its boot, while that boot is so recent that they may only be slower. */
+export function awaitedHosts(leases: readonly Lease[], isLive: IsLive): string[] {
+  const reports = live(leases, isLive).map(unseenIn);
+  const { sinceBoot = [] } = reports.find(({ waits }) => waits) ?? {};
+  return sinceBoot.filter((node) => reports.every((report) => report.sinceBoot.includes(node))).sort();
+}
+
+/**
+ * Whether a lost node's Lease shows the guests that ran at its end. A host that could not renew the Lease may have
+ * stopped them in order: the others heard it for longer, or were being shut down themselves.
+ */
+export function reportedItsEnd(node: string, leases: readonly Lease[], isLive: IsLive): boolean {
+  const witnesses = live(leases, isLive).filter((lease) => !unseenIn(lease).sinceBoot.includes(node));
+  if (witnesses.length === 0) return !leases.some((lease) => unseenIn(lease).sinceShutdown.includes(node));
+  const heard = witnesses.flatMap((lease) => {
+    const { silences = {} } = parseNodeMembership(lease.metadata.annotations?.[MEMBERSHIP_ANNOTATION]) ?? {};
+    const silentMs = named(silences, node);
+    return silentMs === undefined ? [] : renewedAt(lease) - silentMs;
+  });
+  return heard.length === 0 || Math.min(...heard) - renewedAt(leaseOf(node, leases)) <= UNREPORTED_MS;
+}
+
+function live(leases: readonly Lease[], isLive: IsLive): Lease[] {
+  return leases.filter(({ metadata }) => isLive(nodeOfLease(metadata.name) ?? ""));
+}
+
+function renewedAt(lease: Lease | undefined): number {
+  return Date.parse(lease?.spec?.renewTime ?? "");
 }

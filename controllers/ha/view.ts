@@ -34,7 +34,6 @@ import { insistsOnLive, LiveMigrationView } from "./live-moves.ts";
 import { type ClusterObjects, leaseOf } from "./objects.ts";
 import { groupsOf, policyOf, rulesOf } from "./placement-view.ts";
 import { isQueued } from "./queued.ts";
-import type { ColdStart } from "./run-ends.ts";
 import { guestsIn, holderOf } from "./running.ts";
 import type {
   AgentMode,
@@ -64,7 +63,7 @@ export interface NodeObservation {
   readonly reportsRestore?: boolean;
   readonly staysReleased?: boolean;
   readonly abandoned?: readonly string[];
-  readonly coldStart?: ColdStart;
+  readonly isAwaited?: boolean;
 }
 
 export interface ViewInput extends Pick<DataPlaces, "ranUntil" | "reportedUntil" | "runEnd"> {
@@ -147,7 +146,7 @@ function nodeView(name: string, input: ViewInput): NodeView {
     ...(guests === undefined ? {} : { guests }),
     ...(guests === undefined && listed !== undefined && holder !== "none" && { lastGuests: listed }),
     ...(observed?.abandoned && { abandoned: observed.abandoned }),
-    ...(observed?.coldStart?.isAwaited && !observed.member && !observed.fence.confirmedOff && { isAwaited: true }),
+    ...(observed?.isAwaited && { isAwaited: true }),
     hardwareFencing: observed?.maySwitchOff === true,
     ...(observed?.guestsWait === true ? { guestsWait: true } : {}),
     ...(observed?.fenceTime === undefined ? {} : { fenceTime: observed.fenceTime }),

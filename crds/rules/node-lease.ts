@@ -62,10 +62,14 @@ export function parseVanished(annotations: Annotations = {}): string[] {
   return guestsOfBeat(annotations, VANISHED_ANNOTATION) ?? [];
 }
 
-/** The value of `VANISHED_ANNOTATION` for a Lease that the CRM takes. It may take the same Lease more than once. */
-export function formatVanished(annotations: Annotations = {}): string {
-  const listed = parseRunningGuests(annotations[GUESTS_ANNOTATION])?.keys() ?? [];
-  return [annotations[BEAT_ANNOTATION] ?? "", ...new Set([...parseVanished(annotations), ...listed])].join(" ");
+/**
+ * The value of `VANISHED_ANNOTATION` for a Lease that the CRM takes. It may take the same Lease more than once.
+ * @param isCurrent whether the agent's last list was still true when its host vanished
+ */
+export function formatVanished(annotations: Annotations, isCurrent: boolean): string {
+  const listed = (isCurrent && parseRunningGuests(annotations[GUESTS_ANNOTATION])?.keys()) || [];
+  const guests = guestsOfBeat(annotations, VANISHED_ANNOTATION) ?? listed;
+  return [annotations[BEAT_ANNOTATION] ?? "", ...guests].join(" ");
 }
 
 /** Lease annotation: `UnseenHosts` as JSON. */

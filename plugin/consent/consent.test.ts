@@ -5,9 +5,9 @@ import { consent } from "./consent.ts";
 
 test("a consent to older data is given to a guest that waits for it, for this recovery", async () => {
   const patches: object[] = [];
-  const clientFor = (reason: string) => {
+  const clientFor = (reason: string, state = "Recovery") => {
     const conditions = [{ type: "Fresh", status: "False", reason, message: "the copy on n2 is 5m old" }];
-    const status = { nodeName: "n1", command: { uid: "c7" }, conditions };
+    const status = { state, startTime: "T", nodeName: "n1", command: { uid: "c7" }, conditions };
     const resource = { metadata: { name: "web1", namespace: "lab", uid: "r1" }, status } as unknown as HAResource;
     const client = {
       get: async () => resource,
@@ -17,5 +17,7 @@ test("a consent to older data is given to a guest that waits for it, for this re
   };
   await assert.rejects(consent(clientFor("NoCopy"), "lab", "web1"), { reason: "NoConsentNeeded" });
   assert.match(await consent(clientFor("ConsentNeeded"), "lab", "web1"), /^web1: fails over to a copy/);
-  assert.deepEqual(patches, [{ metadata: { uid: "r1", annotations: { [DATA_LOSS_ANNOTATION]: "c7" } } }]);
+  await consent(clientFor("ConsentNeeded", "Started"), "lab", "web1");
+  const given = (value) => ({ metadata: { uid: "r1", annotations: { [DATA_LOSS_ANNOTATION]: value } } });
+  assert.deepEqual(patches, [given("c7"), given("started-T")]);
 });
