@@ -81,7 +81,7 @@ const AGAINST: Readonly<Partial<Record<NodeVerdict, string>>> = {
   NoStorage: "lacks its storage",
   StorageFailed: "has a failed storage",
   NoCopy: "has no copy",
-  DataTooOld: "has a copy older than maxDataAgeSeconds or onTargetFailure allows",
+  DataTooOld: "has a copy that needs your consent",
   MustStayApart: "has a guest that it must stay apart from",
 };
 

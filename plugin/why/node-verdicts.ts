@@ -173,7 +173,7 @@ function lackOf(verdict: Verdict | undefined, data: NodeData | undefined): strin
       ? "; needs a copy of its data first"
       : `; volume ${data.volume.name} is not replicated, so it cannot start there`;
   if (verdict === "DataTooOld")
-    return "; its copy is older than maxDataAgeSeconds or onTargetFailure allows, so only with your consent";
+    return "; its copy would lose more than HA accepts by itself, so only with your consent";
   return verdict === "OlderData" ? "; a recovery takes a newer copy first" : undefined;
 }
 

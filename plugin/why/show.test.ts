@@ -213,7 +213,7 @@ n3     Online   -          none      only when no node of group first-two can ta
     assert.equal(ofN2(120), undefined);
     assert.equal(
       ofN2(60),
-      "its copy is older than maxDataAgeSeconds or onTargetFailure allows, so only with your consent",
+      "its copy would lose more than HA accepts by itself, so only with your consent",
     );
     assert.equal(ofN2(120, false), "volume root is not replicated, so it cannot start there");
   });
