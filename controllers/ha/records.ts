@@ -154,11 +154,11 @@ export function guestStatus(
   observed: GuestObservation,
 ): HAResourceStatus {
   const before = resource.status;
-  const message = describe(resource, record);
+  const fresh = observed.fresh?.(resource, record);
+  const message = describe(resource, record, fresh);
   const failover = lastFailover(before, record, notes, wall, observed.guest?.status?.lastNodeName);
   const error = record.state === "Error";
   const { returnBackoff } = record;
-  const fresh = observed.fresh?.(resource, record);
   return {
     observedGeneration: resource.metadata.generation ?? 0,
     ...recordStatus(record, before, wall),
@@ -191,7 +191,8 @@ export function guestStatus(
 }
 
 export function readyOf(resource: HAResource, record: GuestRecord, observed: GuestObservation): Finding {
-  return readiness(resource, record, observed, describe(resource, record));
+  const fresh = record.state === "Recovery" ? observed.fresh?.(resource, record) : undefined;
+  return readiness(resource, record, observed, describe(resource, record, fresh));
 }
 
 /** The reason and message of an HAResource's condition Error, including the remedy. */
@@ -242,11 +243,12 @@ function givenUp(
   return { reason, message: `${what}${last}, and is left alone. Repair the cause. Then: ${out}` };
 }
 
-function describe(resource: HAResource, record: GuestRecord): string {
+function describe(resource: HAResource, record: GuestRecord, fresh: Finding | undefined): string {
   switch (record.state) {
     case "Fence":
       return `node ${record.node} is lost; the guest starts elsewhere once that node is proven off: see status.fence of ClusterNode ${record.node}`;
     case "Recovery":
+      if (fresh?.reason === "ConsentNeeded") return fresh.message;
       return `node ${record.forwarding?.failover.from ?? record.node} is fenced, or lacks its data; no other node is ready for the guest yet; see kubectl quorate why ${resource.metadata.name} -n ${resource.metadata.namespace}`;
     case "Migrate":
     case "Relocate":

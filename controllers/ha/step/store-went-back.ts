@@ -79,7 +79,7 @@ function waitedForOf(name: string, since: Milliseconds, world: World): string | 
   // An agent without quorum lists its guests in a released Lease, and its host cannot be confirmed off.
   if (node.member || node.agentAlive || node.spokeAt !== undefined) {
     if (node.spokeAt === undefined || node.spokeAt <= since)
-      return `the agent of node ${name} has not renewed its Lease since; if this lasts for minutes, restart the agent, or power the host off`;
+      return `the agent of node ${name} has yet to renew its Lease; if this lasts for minutes, restart the agent, or power the host off`;
     if (!node.member && !node.agentAlive && world.now - since < (node.fenceTime ?? 0))
       return `node ${name} has no quorum, and may yet rejoin`;
     return node.guests === undefined
