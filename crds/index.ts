@@ -281,6 +281,7 @@ export {
   type ProcessAges,
   rankOfProblem,
   type Subject,
+  UNDECIDED_POINT_REASONS,
 } from "./rules/problems.ts";
 export { bytesOf, volumeBytes } from "./rules/quantity.ts";
 export {

@@ -86,7 +86,8 @@ export interface ClusterSpec {
    */
   replication: ClusterReplication;
   /**
-   * How long recovery points are kept. An event announces each RecoveryPoint a day before it is discarded.
+   * How long recovery points are kept. One that may hold lost writes, as after a failover, stays until you discard it or
+   * set lostWritesMaxAgeDays. An event announces each expiry a day ahead.
    */
   recoveryPoints: RecoveryPointLimits;
   /**
@@ -326,17 +327,24 @@ export interface ClusterReplication {
 }
 
 /**
- * How long recovery points are kept. An event announces each RecoveryPoint a day before it is discarded.
+ * How long recovery points are kept. One that may hold lost writes, as after a failover, stays until you discard it or
+ * set lostWritesMaxAgeDays. An event announces each expiry a day ahead.
  */
 export interface RecoveryPointLimits {
   /**
-   * A RecoveryPoint is discarded after so many days. Default 14.
+   * A RecoveryPoint that a restore, an inspection or a completed storage move left is discarded after so many days.
+   * Default 14.
    */
   maxAgeDays: number;
   /**
-   * When those of a storage on one node use more of its pool, the oldest are discarded. Default 10.
+   * When such points of a storage on one node use more of its pool, the oldest are discarded. Default 10.
    */
   maxPoolPercent: number;
+  /**
+   * Any other RecoveryPoint is discarded after so many days, even if it is the only holder of a write. This includes
+   * existing ones. Default none, so they stay.
+   */
+  lostWritesMaxAgeDays?: number;
 }
 
 /**
@@ -6149,7 +6157,7 @@ export interface ReplicationPolicyStatus {
 /**
  * Data of one volume that its guest did not continue with, such as what it wrote last on a node that was lost. The
  * agent of that node makes the object, and makes it again if it is deleted. Only spec.state Discarded and the limits
- * of Cluster.spec.recoveryPoints destroy data.
+ * of Cluster.spec.recoveryPoints destroy data. By default, no limit applies to one that may hold lost writes.
  */
 export interface RecoveryPoint {
   apiVersion: "quorate.dev/v1alpha1";
@@ -6180,7 +6188,8 @@ export interface RecoveryPointSpec {
    */
   state: RecoveryPointState;
   /**
-   * Automatic: it is discarded by the limits of Cluster.spec.recoveryPoints. Never: only by you. Default Automatic.
+   * Automatic: it is discarded if a limit of Cluster.spec.recoveryPoints applies to it. Never: only by you, and it is
+   * not listed as a problem. Default Automatic.
    */
   expiry: "Automatic" | "Never";
 }

@@ -44,6 +44,7 @@ const CASES = {
   QuorateMirrorLate: [0, 30],
   QuorateMirrorStartHeld: [0, 1],
   QuorateMirrorConflict: [0, 1],
+  QuorateRecoveryPointUndecided: [0, 1],
   QuorateRecoveryPointExpires: [0, 1],
 };
 

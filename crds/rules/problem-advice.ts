@@ -271,6 +271,14 @@ export const ADVICE: Readonly<Record<string, Advice>> = {
     "The guest may not come up from its copy or backup. Repair the cause, then run the drill again.",
     "quorate drill {}",
   ],
+  // The delay outlasts the recovery points that a live migration keeps until the next replication run.
+  "RecoveryPoint Undecided": [
+    "Warning",
+    900,
+    "Recovery point needs a decision",
+    "It stays, and takes space. Copy what you need and discard it, or keep it to end this warning.",
+    "quorate recovery-points",
+  ],
   RecoveryPoint: [
     "Info",
     0,

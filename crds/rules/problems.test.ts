@@ -30,6 +30,7 @@ const ALERTS = {
   ViewStale: stalls(900_001, 600_000),
   ReconcileHangs: stalls(900_000, 600_001),
   RecoveryPointExpires: having("RecoveryPoint", "Expiring True"),
+  RecoveryPointUndecided: having("RecoveryPoint", "Expiring False LostWrites"),
   AgentDown: having("ClusterNode", "AgentReady"),
   NodeFenced: fenced({ state: "Unknown" }),
   FenceDeviceFails: having("ClusterNode", "FencingWorks"),
@@ -71,7 +72,7 @@ it("each alert of the chart has a problem that is at least as severe and as earl
   }
 });
 
-it("a stall counts above the limit of its alert, and a recovery point only when it expires", () => {
+it("a stall counts above the limit of its alert, and a recovery point only when it expires or needs a decision", () => {
   assert.deepEqual(
     [...ALERTS.ViewStale, ...ALERTS.ReconcileHangs].map(({ cause }) => cause),
     [
@@ -80,6 +81,10 @@ it("a stall counts above the limit of its alert, and a recovery point only when 
     ],
   );
   assert.deepEqual(having("RecoveryPoint", "Ready", "Expiring False"), []);
+  const types = (reason) => having("RecoveryPoint", `Expiring False ${reason}`).map(({ type }) => type);
+  for (const reason of ["Pinned", "InUse", "Retained", "WithinLimits"]) assert.deepEqual(types(reason), []);
+  for (const reason of ["LostWrites", "GuestGone", "VolumeGone", "ForeignData"])
+    assert.deepEqual(types(reason), ["RecoveryPoint Undecided"]);
 });
 
 it("a failed manual backup is a problem until a later backup of its guest completes", () => {

@@ -58,6 +58,8 @@ const BAD_WHEN_TRUE = new Set([
 const NEUTRAL = new Set(["Armed", "WatchdogArmed", "Removable", "Cordoned", "RestartRequired"]);
 /** A Guest's condition RestartRequired has one of these reasons if a spec change failed on the running guest. */
 const FAILED_CHANGES = new Set(["DeviceNotChanged", "DeviceNotReleased", "LimitNotApplied", "VolumeNotGrown"]);
+/** A RecoveryPoint's condition Expiring has one of these reasons while it stays until a person discards or keeps it. */
+export const UNDECIDED_POINT_REASONS = ["LostWrites", "GuestGone", "VolumeGone", "ForeignData"] as const;
 const SAFEGUARDS = new Set(["BackupStore", "BackupPolicy", "SnapshotPolicy", "FailoverTest"]);
 /** `<kind> <condition reason>` -> problem type, for problems identified by a reason instead of a condition type. */
 const BY_REASON: Readonly<Record<string, string>> = {
@@ -69,6 +71,7 @@ const BY_REASON: Readonly<Record<string, string>> = {
   "GuestMirror BothPrimary": "BothPrimary",
   "GuestMirror WaitsForPeer": "WaitsForPeer",
   "GuestMirror Stale": "Stale",
+  ...Object.fromEntries(UNDECIDED_POINT_REASONS.map((reason) => [`RecoveryPoint ${reason}`, "Undecided"])),
 };
 const DAY_MS = 86_400_000;
 /** A finished fence or failover stays listed for this long, so that a newly elected controller still reports it. */
@@ -220,7 +223,13 @@ function badConditions(object: Subject, nowMs: number): Finding[] {
   const summary = kind === "GuestMirror" ? "Fresh" : "Ready";
   const causes = bad.filter((one) => one.type !== summary || typeOf(kind, one) === "HAResource Recovery");
   const shown = causes.some((one) => ADVICE[typeOf(kind, one)]?.[0] !== "Info") ? causes : bad;
-  return [...shown, ...failedChange(object), ...blockedMove(object), ...overdueVerification(object, nowMs)];
+  return [
+    ...shown,
+    ...failedChange(object),
+    ...blockedMove(object),
+    ...undecidedPoint(object),
+    ...overdueVerification(object, nowMs),
+  ];
 }
 
 function failedChange(object: Subject): Finding[] {
@@ -233,6 +242,11 @@ function blockedMove(object: Subject): Finding[] {
   if (record?.moveBlockedBy === undefined) return [];
   const message = `its migrationPolicy is LiveOnly, and ${record.moveBlockedBy}`;
   return [{ type: "MoveBlocked", status: "True", reason: "LiveUnavailable", message }];
+}
+
+function undecidedPoint(object: Subject): Finding[] {
+  const expiring = findCondition(object, "Expiring");
+  return expiring !== undefined && typeOf(object.kind, expiring) === "RecoveryPoint Undecided" ? [expiring] : [];
 }
 
 function overdueVerification(object: Subject, nowMs: number): Finding[] {

@@ -41,7 +41,7 @@ export function addRecoveryPoints(top: Command): void {
   add("inspect", "open it read-only on its node, and print its path", "ByDefault", bringTo("Inspected"));
   add("diff", "as inspect, and list the changed ranges; reads the whole disk", "ByDefault", bringTo("Compared"));
   add("close", "end an inspect or a diff", "ByDefault", bringTo("Kept"));
-  add("keep", "never let it expire", "OnRequest", async (at, { wait }) => {
+  add("keep", "never let it expire, and stop listing it as a problem", "OnRequest", async (at, { wait }) => {
     await (wait ? ask : setSpec)(at, { expiry: "Never" });
     return `${at.name}: kept until you discard it\n`;
   });

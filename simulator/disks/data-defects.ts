@@ -1,5 +1,12 @@
 /** Deliberate bugs that disable the safeguards against data loss, to test that the simulator detects the loss. */
-import { DISK_INVENTORIES, type DiskReport, GUESTS, HA_RESOURCES, REPLICATION_JOBS } from "../../crds/index.ts";
+import {
+  CLUSTERS,
+  DISK_INVENTORIES,
+  type DiskReport,
+  GUESTS,
+  HA_RESOURCES,
+  REPLICATION_JOBS,
+} from "../../crds/index.ts";
 import { rfc3339 } from "../../lib/kube/index.ts";
 import { NAMESPACE } from "../cluster-objects.ts";
 import { changed } from "../defect-objects.ts";
@@ -42,6 +49,15 @@ export const DATA_DEFECTS: Readonly<Record<string, Defect>> = {
           ),
       }),
     }),
+  },
+  "lost-writes-expire": {
+    summary: "the recovery points of a failover expire like all others, although nobody has set a limit for them",
+    plant: () => {
+      const see = changed(CLUSTERS, ({ spec, spec: { recoveryPoints: limits } }) => ({
+        spec: { ...spec, recoveryPoints: { ...limits, lostWritesMaxAgeDays: limits.maxAgeDays } },
+      }));
+      return { agent: (client) => through(client, { see }) };
+    },
   },
   "starts-any-data": {
     summary: "a guest is started, or moved, from whatever the node has that it is bound to",

@@ -336,6 +336,16 @@ const HISTORIES = {
     ends: "node2",
     lost: 56,
   },
+  "no timer destroys the writes that a failover left": {
+    jobs: { node2: { interval: 10 } },
+    steps: { 25: power("node1", false), 50: power("node1", true), 75: { op: "points.age" }, 80: { op: "points.age" } },
+    settles: 5,
+    ends: "node2",
+    lost: 10,
+    branches: 2,
+    defect: "lost-writes-expire",
+    by: /^data\.last-holder-removed/,
+  },
   "an interval of 5 s loses seconds": {
     long: true,
     jobs: { node2: { interval: 5 } },

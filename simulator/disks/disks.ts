@@ -118,6 +118,8 @@ export class Disks {
   readonly emptied = new Map<string, number>();
   /** By volume: the contents of recovery points that an administrator has discarded, or has let expire. */
   readonly discarded = new Map<string, Content[]>();
+  /** The disks as they were when a user's restore replaced their content. */
+  readonly replaced: Volume[] = [];
   /** How far the scenario has advanced the clock by which recovery points expire. */
   pointsAgedMs = 0;
   observer: DiskObserver | undefined;
@@ -435,7 +437,9 @@ export class Disks {
    * Records the restore of a snapshot or backup as one new write, shared by all the guest's volumes.
    * @returns the volume's new content
    */
-  #restored(node: string, { id }: Volume, content: Content): Content {
+  #restored(node: string, volume: Volume, content: Content): Content {
+    const { id } = volume;
+    this.replaced.push({ ...volume, snapshots: [] });
     const guest = this.writerOf(id.vmid, node);
     if (guest === undefined) return content;
     if (id.volume === guest.volumes[0]?.volume) {

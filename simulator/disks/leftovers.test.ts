@@ -45,11 +45,11 @@ async function play(steps, end, guest = {}) {
   };
 }
 
-test("a copy that a move left becomes a recovery point, which expires with the bases kept for it", async () => {
+test("a copy that a move left becomes a recovery point, which stays without the bases kept for it", async () => {
   const retired = { ...thereAndBack, 35: run, 40: age };
   if (LONG) assert.equal((await play(retired, 45)).held, "1+0 1+0 0+1");
   assert.deepEqual(await play({ ...retired, 45: age, 50: age }, 55), {
-    held: "1+0 1+0 0+0",
+    held: "1+0 1+0 0+1",
     refusals: "",
     listed: "node2",
     bases: 0,

@@ -238,11 +238,16 @@ function discard(pool: Pool, volume: Volume, job: JobId, old: readonly SnapshotR
 }
 
 /** Turns the volume into a recovery point. @returns its name */
-export function keep(pool: Pool, volume: Volume, wallMs: number, given?: StoredRecoveryPoint["cause"]): string {
+export function keep(
+  pool: Pool,
+  volume: Volume,
+  wallMs: number,
+  given?: Pick<StoredRecoveryPoint, "cause" | "successor">,
+): string {
   const { id, guest, replicaOf } = volume;
   const name = recoveryPointName(id, wallMs);
   if (pool.recoveryPoints.has(name)) throw new QuorateError("NameTaken", `${name} exists already`);
-  const cause = given ?? (replicaOf === undefined ? "NodeLost" : "NewerCopy");
+  const cause = replicaOf === undefined ? "NodeLost" : "NewerCopy";
   const keptAt = wallMs - (wallMs % 1000);
   pool.recoveryPoints.set(name, {
     name,
@@ -250,6 +255,7 @@ export function keep(pool: Pool, volume: Volume, wallMs: number, given?: StoredR
     keptAt,
     guest,
     cause,
+    ...given,
     bytes: 1,
     hasForeignData: false,
     kept: volume,

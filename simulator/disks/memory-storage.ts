@@ -137,12 +137,12 @@ function recoveryPointStorage(
     list: async () => [...(await access.read()).recoveryPoints.values()].map(({ kept: _, ...point }) => point),
     poolBytes: async () => POOL_BYTES,
     replace: (id, source, wallMs) => snapshots.replace(id, source, wallMs),
-    retire: async (id, wallMs) => {
+    retire: async (id, wallMs, successor) => {
       onRetire?.(id);
       const pool = await access.change();
       const volume = pool.find(id);
       if (volume === undefined) return;
-      keep(pool, volume, wallMs, "Moved");
+      keep(pool, volume, wallMs, { cause: "Moved", successor });
       pool.clones.delete(volumeName(id));
     },
     show: unsupported,

@@ -1,6 +1,7 @@
 /** Scenario operations on pools, the replication network and replication objects. */
 
 import {
+  CLUSTERS,
   DATA_LOSS_ANNOTATION,
   DISK_INVENTORIES,
   GUESTS,
@@ -69,8 +70,14 @@ const OPERATIONS: Readonly<Record<string, (op: Op, world: Stage) => void>> = {
       change(world, DISK_INVENTORIES, metadata.name, { spec: { removeLeftovers: leftovers.map(({ id }) => id) } });
     }
   },
-  /** Ages all RecoveryPoints by a year. Expiring them takes two calls, because agents first announce an expiry. */
-  "points.age": (_, { disks }) => {
+  /**
+   * Ages all RecoveryPoints by a year. Expiring them takes two calls, because agents first announce an expiry. That is
+   * no consent: a write may expire only if a user's restore replaced it, or a user has set a limit for lost writes.
+   */
+  "points.age": (_, { api, disks }) => {
+    for (const volume of disks.replaced.splice(0)) disks.giveUpVolume(volume);
+    if (api.all(CLUSTERS)[0]?.spec.recoveryPoints.lostWritesMaxAgeDays !== undefined)
+      for (const point of api.all(RECOVERY_POINTS)) disks.giveUp(point);
     disks.pointsAgedMs += YEAR_MS;
   },
   /** A user accepts the data loss of a failover that waits because the guest's copy is too old. */

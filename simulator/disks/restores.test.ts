@@ -645,15 +645,32 @@ if (LONG)
   });
 
 if (LONG)
-  it("the writes that a failover left behind expire only after their notice", async () => {
+  describe("a recovery point expires after its notice", () => {
     const age = { op: "points.age" };
-    const steps = { 20: power(false, "node1"), 50: power(true, "node1"), 75: age, 85: age };
-    const world = await worldOf({ guest: { jobs: { node2: { interval: 10 } } }, steps, until: 95 });
-    const kept = [];
-    for (const at of [74_000, 84_000, 94_000])
-      world.time.at(at, () => kept.push(world.disks.recoveryPointsOf(service)));
-    await world.run();
-    assert.deepEqual([kept, world.recorder.violation], [[1, 1, 0], undefined]);
+    async function kept(steps, recoveryPoints = {}) {
+      const guest = { jobs: { node2: { interval: 10 } } };
+      const world = await worldOf({ guest, steps: { ...steps, 75: age, 85: age }, until: 95, protection: true });
+      const { name } = world.api.all(CLUSTERS)[0].metadata;
+      world.time.at(70_000, () => change(world, CLUSTERS, name, { spec: { recoveryPoints } }));
+      const counts = [];
+      for (const at of [74_000, 84_000, 94_000])
+        world.time.at(at, () => counts.push(world.disks.recoveryPointsOf(service)));
+      await world.run();
+      assert.equal(world.recorder.violation, undefined);
+      return counts;
+    }
+
+    it("if a failover left it, only with a limit for lost writes", async () => {
+      const steps = { 20: power(false, "node1"), 50: power(true, "node1") };
+      assert.deepEqual(await kept(steps), [1, 1, 1]);
+      assert.deepEqual(await kept(steps, { lostWritesMaxAgeDays: 14 }), [1, 1, 0]);
+    });
+
+    it("if a user's restore left it", async () => {
+      const [take, back] = ["snapshot.take", "snapshot.restore"].map((op) => ({ op, service }));
+      const want = (state) => ({ op: "service.want", service, state });
+      assert.deepEqual(await kept({ 15: take, 25: want("stopped"), 35: back, 45: want("started") }), [1, 1, 0]);
+    });
   });
 
 it("a source whose clock is ahead does not hide the age of its copy", async () => {

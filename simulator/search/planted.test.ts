@@ -17,6 +17,7 @@ const MOST_WORLDS = 400;
 /** Each defect, and the violation that must show it. */
 const PLANTED = [
   ["removes-unchecked", /^data\.last-holder-removed/],
+  ["lost-writes-expire", /^data\.last-holder-removed/],
   ["override-forgotten", /^guest\.runs-twice/],
   ["starts-any-data", /^data\.not-newest/],
   ["starts-any-data", /^data\.move-loses/],

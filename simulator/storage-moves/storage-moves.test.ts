@@ -62,6 +62,14 @@ test("a machine moves with its snapshot and back, never boots, and fails over af
   assert.deepEqual(starts(of), ["node1", "node3"]);
 });
 
+for (const machine of LONG ? [true, false] : [true])
+  test(`the old disks of a ${machine ? "running" : "stopped"} guest expire after its move`, async () => {
+    const steps = { 7: machine ? [] : op("service.want", { state: "stopped" }), 12: move(), 30: op("points.age") };
+    const left = (of) => of("final").find(({ subject }) => subject === service).branches;
+    if (LONG) assert.equal(left(await play(steps, 35, { machine })), 2);
+    assert.equal(left(await play({ ...steps, 33: op("points.age") }, 37, { machine })), 0);
+  });
+
 test("a guest that cannot switch disks moves when it is stopped, and loses nothing", async () => {
   const want = (state) => op("service.want", { state });
   const of = await play({ 8: move(), 14: want("stopped"), 30: want("started") }, 40, { machine: false });

@@ -1,6 +1,7 @@
 import { once } from "node:events";
 import type { Readable } from "node:stream";
 import { pipeline } from "node:stream/promises";
+import { inUnits } from "../../../lib/bytes.ts";
 import type { Clock } from "../../../lib/clock.ts";
 import { classify, QuorateError } from "../../../lib/errors.ts";
 import type { Host } from "../../host/index.ts";
@@ -8,7 +9,7 @@ import { asUser } from "../drivers/index.ts";
 import { digestIn } from "./checksums.ts";
 import { Converter } from "./convert.ts";
 import { Downloads, redactedUrl } from "./download.ts";
-import { IMAGE_USER, type ImageStore, inUnits, LONG_TIMEOUT_MS, MAX_FILE_BYTES, tooLarge } from "./store.ts";
+import { IMAGE_USER, type ImageStore, LONG_TIMEOUT_MS, MAX_FILE_BYTES, tooLarge } from "./store.ts";
 
 const WATCH_MS = 1_000;
 

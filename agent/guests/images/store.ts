@@ -1,3 +1,4 @@
+import { inUnits } from "../../../lib/bytes.ts";
 import { QuorateError } from "../../../lib/errors.ts";
 import type { Host } from "../../host/index.ts";
 import { PATHS } from "../../runtime/index.ts";
@@ -120,10 +121,6 @@ export class ImageStore {
 /** Whether a stored image is a tar archive rather than a disk. */
 export function isArchive(path: string): boolean {
   return path.startsWith(`${PATHS.imageStore}/`) && /\.tar(\+[a-z]+)?\.[0-9]+\.raw$/.test(path);
-}
-
-export function inUnits(bytes: number): string {
-  return bytes < GIB ? `${Math.ceil(bytes / 1024 ** 2)} MiB` : `${Math.ceil((bytes / GIB) * 10) / 10} GiB`;
 }
 
 export function tooLarge(what: "file" | "disk"): QuorateError {

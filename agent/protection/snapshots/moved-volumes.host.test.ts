@@ -52,7 +52,8 @@ describe("a moved volume", { skip: btrfsMissing() }, () => {
     await copier.sync(pair, "AtRest", { signal });
     // The spec stays, as if the next move were already requested.
     await site.setStatus(GUESTS, "web", { volumes: [{ name: "root", storageName: target, size: "4Mi" }] });
-    await site.parts.storages.of(source).recoveryPoints.retire(from, site.nowMs);
+    const [{ incarnation }] = await site.parts.storages.of(target).inspect([VOLUME]);
+    await site.parts.storages.of(source).recoveryPoints.retire(from, site.nowMs, incarnation);
     for (const listener of listeners) listener();
   }
 
@@ -149,6 +150,7 @@ describe("a moved volume", { skip: btrfsMissing() }, () => {
     // In the same second as the last one.
     await move("nas", "tank", []);
     await reconciled("the point", () => pointOn("nas") !== undefined);
+    assert.equal(conditionOn("tank", "Expiring"), "False/LostWrites", "its successor is no longer the guest's disk");
     const { name } = pointOn("nas").metadata;
     assert.equal(await attached("shared", { recoveryPointName: name }), digest());
     await site.patch(RECOVERY_POINTS, name, { spec: { state: "Discarded" } });

@@ -2,17 +2,31 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { exemption, nextPin } from "./point.ts";
 
+const REPLACED = {
+  object: { metadata: { name: "p", namespace: "lab" }, spec: { state: "Kept", location: { node: "n1" } } },
+  stored: { cause: "Replaced", bytes: 5e9 },
+  limits: { maxAgeDays: 14, maxPoolPercent: 10 },
+  hasVolume: true,
+};
+
+test("what a promotion left at a standby stays, with its size and the command, also within a retention", () => {
+  const stored = { ...REPLACED.stored, cause: "NodeLost" };
+  assert.deepEqual(exemption({ ...REPLACED, stored, isOfStandby: true, isRetained: true }), {
+    reason: "LostWrites",
+    message:
+      "it may hold writes that no other disk has; to destroy its 4.7 GiB on n1: kubectl quorate recovery-points discard p -n lab",
+  });
+});
+
 test("a point without a Guest expires only beside a standby copy", () => {
-  const point = { object: { spec: { state: "Kept" } }, stored: {}, hasVolume: true };
   const reasons = [{}, { isOfStandby: true }, { isOfStandby: true, hasVolume: false }].map(
-    (more) => exemption({ ...point, ...more })?.reason,
+    (more) => exemption({ ...REPLACED, ...more })?.reason,
   );
   assert.deepEqual(reasons, ["GuestGone", undefined, "VolumeGone"]);
 });
 
 test("a standby's minimum retention keeps a point that would expire", () => {
-  const point = { object: { spec: { state: "Kept" } }, stored: {}, hasVolume: true, isOfStandby: true };
-  assert.equal(exemption({ ...point, isRetained: true })?.reason, "Retained");
+  assert.equal(exemption({ ...REPLACED, isOfStandby: true, isRetained: true })?.reason, "Retained");
 });
 
 test("a pin survives an etcd restore and a recreated object, and ends with a later edit", () => {

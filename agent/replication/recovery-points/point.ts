@@ -6,10 +6,13 @@ import {
   type Finding,
   type Guest,
   type RecoveryPoint,
+  type RecoveryPointLimits,
   type RecoveryPointStatus,
+  type UNDECIDED_POINT_REASONS,
   volumesOf,
   type Written,
 } from "../../../crds/index.ts";
+import { inUnits } from "../../../lib/bytes.ts";
 import { rfc3339 } from "../../../lib/kube/index.ts";
 import {
   compactTime,
@@ -17,7 +20,7 @@ import {
   type StorageDriver,
   type StoredRecoveryPoint,
 } from "../../storage/drivers/index.ts";
-import type { Excess } from "./expiry.ts";
+import { ageLimitOf, type Excess, type Origin } from "./expiry.ts";
 
 export type DriverWithRecoveryPoints = StorageDriver & { readonly recoveryPoints: RecoveryPointStorage };
 
@@ -30,7 +33,9 @@ export interface Found {
 }
 
 export interface Point extends Found {
+  readonly stored: StoredRecoveryPoint & Origin;
   readonly object: RecoveryPoint;
+  readonly limits: RecoveryPointLimits;
   readonly isPinned: boolean;
   /** The volume that the recovery point came from still exists on this host, or where it has moved. */
   readonly hasVolume: boolean;
@@ -115,34 +120,42 @@ export function isBehindPin(object: RecoveryPoint, pin: string | undefined): boo
 }
 
 /** Why the recovery point is exempt from automatic expiry, if it is. */
-export function exemption({
-  object: { spec },
-  stored,
-  guest,
-  isPinned,
-  hasVolume,
-  isOfStandby,
-  isRetained,
-  readerName,
-}: Point): Pick<Finding, "reason" | "message"> | undefined {
-  if (isPinned) return { reason: "Pinned", message: "spec.expiry was set to Never" };
-  if (spec.state !== "Kept") return { reason: "InUse", message: `spec.state is ${spec.state}` };
+export function exemption(point: Point): Pick<Finding, "reason" | "message"> | undefined {
+  const { object, stored, guest, limits, readerName } = point;
+  const { state } = object.spec;
+  if (point.isPinned) return { reason: "Pinned", message: "spec.expiry was set to Never" };
+  if (guest === undefined && !point.isOfStandby)
+    return undecided(point, "GuestGone", "its Guest is gone, and these may be its last data");
+  if (!point.hasVolume) return undecided(point, "VolumeGone", "this node has nothing else of the volume");
+  if (stored.hasForeignData) return undecided(point, "ForeignData", "it holds something that Quorate did not make");
+  if (limits[ageLimitOf(stored)] === undefined)
+    return undecided(point, "LostWrites", "it may hold writes that no other disk has");
+  if (state !== "Kept") return { reason: "InUse", message: `spec.state is ${state}` };
   if (readerName !== undefined) return { reason: "InUse", message: `it is the source of a volume of ${readerName}` };
-  if (guest === undefined && !isOfStandby)
-    return { reason: "GuestGone", message: "its Guest is gone, and these may be its last data" };
-  if (isRetained) return { reason: "Retained", message: "accept.minimumRetention of its ClusterPeer keeps it" };
-  if (!hasVolume) return { reason: "VolumeGone", message: "this node has nothing else of the volume" };
-  if (stored.hasForeignData) return { reason: "ForeignData", message: "it holds something that Quorate did not make" };
+  if (point.isRetained) return { reason: "Retained", message: "accept.minimumRetention of its ClusterPeer keeps it" };
   return undefined;
+}
+
+/** An exemption that only a person ends. */
+function undecided(
+  { object, stored }: Point,
+  reason: (typeof UNDECIDED_POINT_REASONS)[number],
+  why: string,
+): Pick<Finding, "reason" | "message"> {
+  const size = `${inUnits(stored.bytes)} on ${object.spec.location.node}`;
+  return { reason, message: `${why}; to destroy its ${size}: ${commandFor(object, "discard")}` };
+}
+
+function commandFor({ metadata: { name, namespace } }: RecoveryPoint, verb: string): string {
+  return `kubectl quorate recovery-points ${verb} ${name} -n ${namespace}`;
 }
 
 export function expiring(point: Point, { wallMs, excess }: Expiry): Finding {
   const type = "Expiring";
   const within = { reason: "WithinLimits", message: "it is within the limits of Cluster.spec.recoveryPoints" };
   if (excess === undefined) return { type, status: "False", ...(exemption(point) ?? within) };
-  const { name, namespace } = point.object.metadata;
-  const limit = excess === "TooOld" ? "maxAgeDays" : "maxPoolPercent";
-  const message = `it is discarded at ${rfc3339(wallMs)}, because of Cluster.spec.recoveryPoints.${limit}; to prevent that: kubectl quorate recovery-points keep ${name} -n ${namespace}`;
+  const limit = excess === "TooOld" ? ageLimitOf(point.stored) : "maxPoolPercent";
+  const message = `it is discarded at ${rfc3339(wallMs)}, because of Cluster.spec.recoveryPoints.${limit}; to prevent that: ${commandFor(point.object, "keep")}`;
   return { type, status: "True", reason: excess, message };
 }
 

@@ -4,9 +4,12 @@ import { pino } from "pino";
 import { agentClient, controllersClient, startApiWithAccess } from "../../../charts/quorate/testing.ts";
 import {
   API_VERSION,
+  agentManager,
   CLUSTER_NODES,
   CLUSTERS,
+  type Cluster,
   findCondition,
+  findProblems,
   GUESTS,
   type Guest,
   RECOVERY_POINTS,
@@ -34,6 +37,7 @@ describe("RecoveryPoints", { skip: whyNoControlPlane() ?? btrfsMissing() }, () =
   let storage: StorageDriver;
   let points: RecoveryPoints;
   let guests: Guest[];
+  let cluster: Cluster | undefined;
   let disk: string;
   let runs = false;
   const told: string[] = [];
@@ -82,7 +86,7 @@ describe("RecoveryPoints", { skip: whyNoControlPlane() ?? btrfsMissing() }, () =
         { fieldManager: "test", subresource: "status" },
       ),
     ];
-    const cluster = await admin.get(CLUSTERS, { namespace, name: "lab" });
+    cluster = await admin.get(CLUSTERS, { namespace, name: "lab" });
     const self = await admin.get(CLUSTER_NODES, { namespace, name: "n1" });
     storage = openStorage(machine.host, { name: "tank", type: "Btrfs", path: "/run/tank" });
     ({ path: disk } = await storage.ensureVolume(root, { sizeBytes: 2 ** 21, guest: guests[0]?.metadata.uid ?? "" }));
@@ -214,5 +218,46 @@ describe("RecoveryPoints", { skip: whyNoControlPlane() ?? btrfsMissing() }, () =
       [await all(), await storage.recoveryPoints?.list(), told.at(-1)],
       [[], [], "RecoveryPointDiscarded"],
     );
+  });
+
+  const problems = async () => findProblems(await all(), now.wallMs).map(({ cause }) => cause);
+
+  it("what a failover left stays and is a problem, even if an earlier release announced its expiry", async () => {
+    const replication = storage.replication ?? assert.fail();
+    await write("lost");
+    const [base = assert.fail()] = (await storage.inspect([root]))[0]?.versions ?? [];
+    await replication.rollBackWithRecoveryPoint(root, "100-2", base, now.wallMs);
+    await pass(1);
+    const { metadata, status } = await first();
+    const time = "2026-12-05T00:00:00Z";
+    const announced = { type: "Expiring", status: "True", reason: "TooOld", message: "", lastTransitionTime: time };
+    const agent = await agentClient(controlPlane, namespace, "n1");
+    await agent.applyStatus(
+      RECOVERY_POINTS,
+      {
+        metadata: { namespace, name: metadata.name },
+        status: { ...status, expiryTime: time, conditions: [announced] },
+      },
+      { fieldManager: agentManager("n1") },
+    );
+    for (const hours of [10_000, 10_000]) await pass(hours);
+    assert.deepEqual([status?.cause, (await first()).status?.expiryTime], ["NodeLost", undefined]);
+    assert.deepEqual(await problems(), [
+      `it may hold writes that no other disk has; to destroy its 1 MiB on n1: kubectl quorate recovery-points discard ${metadata.name} -n lab`,
+    ]);
+    await request({ state: "Inspected" });
+    assert.deepEqual([await read((await first()).status?.path), await reason("Expiring")], ["lost", "LostWrites"]);
+    await request({ state: "Kept", expiry: "Never" });
+    assert.deepEqual(await problems(), []);
+    await request({ expiry: "Automatic" });
+  });
+
+  it("it expires after a day's notice once a user has set a limit for lost writes", async () => {
+    const spec = { recoveryPoints: { lostWritesMaxAgeDays: 30 } };
+    cluster = await admin.mergePatch(CLUSTERS, { namespace, name: "lab" }, { spec }, { fieldManager: "test" });
+    for (const hours of [1, 23]) await pass(hours);
+    assert.match((await problems()).join(), /because of Cluster.spec.recoveryPoints.lostWritesMaxAgeDays/);
+    await pass(1);
+    assert.deepEqual([await all(), await storage.recoveryPoints?.list()], [[], []]);
   });
 });

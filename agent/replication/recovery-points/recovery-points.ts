@@ -11,22 +11,17 @@ import {
   unfilledVolumes,
 } from "../../../crds/index.ts";
 import { classify, QuorateError } from "../../../lib/errors.ts";
-import {
-  type EventInput,
-  type EventRecorder,
-  execute,
-  gauge,
-  remove,
-  type WatchCache,
-} from "../../../lib/kube/index.ts";
+import { type EventInput, type EventRecorder, execute, remove, type WatchCache } from "../../../lib/kube/index.ts";
 import { expiryTimeMs } from "../../../lib/remote-clock.ts";
 import type { NodeCaches } from "../../caches.ts";
 import type { Collaborators, ContextOf, NodeContext } from "../../context.ts";
 import type { RequestGuard } from "../../ha/ledger/index.ts";
 import { PATHS, Recheck, watchOf, writeStatus } from "../../runtime/index.ts";
+import type { VolumeState } from "../../storage/drivers/index.ts";
 import { compare } from "./compare.ts";
 import { type Excess, endByAge, inExcess, NOTICE_MS } from "./expiry.ts";
 import { inspections, showCopies } from "./inspection.ts";
+import { measure } from "./metrics.ts";
 import {
   type DriverWithRecoveryPoints,
   type Expiry,
@@ -65,16 +60,6 @@ const EVERY_MS = 600_000;
 const AFTER_FAILURE_MS = 30_000;
 /** A folder with a marker file for each RecoveryPoint with `expiry: Never`, in case Kubernetes loses the object. */
 const PINS = PATHS.pinned;
-
-const keptBytes = gauge("quorate_recovery_point_bytes", "Bytes that only the RecoveryPoints on this node use.", [
-  "namespace",
-  "storage",
-]);
-const expiringPoints = gauge(
-  "quorate_recovery_points_expiring",
-  "RecoveryPoints on this node that are discarded within a day.",
-  ["namespace", "storage"],
-);
 
 /**
  * Maintains one RecoveryPoint object for each recovery point on this host, and acts on its spec. The storages, not the
@@ -150,21 +135,16 @@ export class RecoveryPoints {
     signal: AbortSignal,
   ): Promise<void> {
     const { clock, namespace } = this.#options;
-    const points = await this.#pointsIn(storage, self);
+    const points = await this.#pointsIn(storage, self, limits);
     const weighed = points.map((point) => ({ ...point.stored, isExempt: exemption(point) !== undefined }));
     const poolBytes = points.length === 0 ? 0 : await storage.recoveryPoints.poolBytes();
     const excess = inExcess(weighed, limits, poolBytes, expiryTimeMs(clock));
-    const labels = { namespace, storage: storage.name };
-    keptBytes.set(
-      labels,
-      weighed.reduce((sum, { bytes }) => sum + bytes, 0),
-    );
-    expiringPoints.set(labels, excess.size);
-    for (const point of points) await this.#reconcile(point, limits, excess.get(point.stored.name), signal);
+    measure({ namespace, storage: storage.name }, points, excess.size);
+    for (const point of points) await this.#reconcile(point, excess.get(point.stored.name), signal);
   }
 
   /** Lists a storage's recovery points. Creates missing RecoveryPoint objects, and deletes any whose data are gone. */
-  async #pointsIn(storage: DriverWithRecoveryPoints, self: ClusterNode): Promise<Point[]> {
+  async #pointsIn(storage: DriverWithRecoveryPoints, self: ClusterNode, limits: RecoveryPointLimits): Promise<Point[]> {
     const { client, host, caches, storages, node, namespace } = this.#options;
     const recoveryPoints = await storage.recoveryPoints.list();
     const { items } = await client.list(RECOVERY_POINTS, { namespace });
@@ -191,34 +171,48 @@ export class RecoveryPoints {
       const isPinned = pin !== undefined;
       if (!isPinned) await host.removeFile(pinOf(found));
       else if (pin !== oldPin) await host.writeFileAtomic(pinOf(found), pin, { mode: 0o600 });
-      const hasVolume = volumes.some(({ id }) => isDeepStrictEqual(id, stored.volume)) || (await this.#hasMoved(found));
+      const moved = await this.#movedDisk(found);
+      const hasSuccessor = stored.successor !== undefined && stored.successor === moved?.incarnation;
+      const hasVolume =
+        volumes.some(({ id }) => isDeepStrictEqual(id, stored.volume)) ||
+        moved?.exists === true ||
+        (await this.#hasLeft(found));
       const isOfStandby = this.#options.standbys().includes(stored.guest ?? "");
       const retainedMs = this.#options.retainedMs(stored.volume.vmid);
       const isRetained = retainedMs > 0 && expiryTimeMs(this.#options.clock) < stored.keptAt + retainedMs;
       const readerName = this.#readers().get(object.metadata.name);
-      points.push({ ...found, object, isPinned, hasVolume, isOfStandby, isRetained, readerName });
+      points.push({
+        ...found,
+        stored: { ...stored, hasSuccessor },
+        object,
+        limits,
+        isPinned,
+        hasVolume,
+        isOfStandby,
+        isRetained,
+        readerName,
+      });
     }
     return points;
   }
 
-  /** Whether the recovery point's volume has moved to another storage of this host, or to other nodes. */
-  async #hasMoved(found: Found): Promise<boolean> {
+  /** The disk of the recovery point's volume, if that has moved to another storage of this host. */
+  async #movedDisk(found: Found): Promise<VolumeState | undefined> {
     const name = storageOfVolume(found);
     const other = name === undefined || name === found.storage.name ? undefined : this.#options.storages.of(name);
-    // If the storage that the volume moved to is unreadable, return false rather than fail to list recovery points.
+    // If the storage that the volume moved to is unreadable, return nothing rather than fail to list recovery points.
     const [state] = (await other?.inspect([found.stored.volume]).catch(() => undefined)) ?? [];
-    const { guest, stored } = found;
-    if (state?.exists === true) return true;
+    return state;
+  }
+
+  /** Whether the recovery point's volume has moved to other nodes. */
+  async #hasLeft({ guest, stored }: Found): Promise<boolean> {
     return stored.cause === "Moved" && !!guest && this.#options.isHeldElsewhere(guest, stored.volume.volume);
   }
 
-  async #reconcile(
-    point: Point,
-    limits: RecoveryPointLimits,
-    excess: Excess | undefined,
-    signal: AbortSignal,
-  ): Promise<void> {
+  async #reconcile(point: Point, excess: Excess | undefined, signal: AbortSignal): Promise<void> {
     const { clock, caches } = this.#options;
+    const { limits } = point;
     const { uid } = point.object.metadata;
     if (excess === undefined) this.#warned.delete(uid);
     const now = { elapsedMs: clock.elapsedMs(), wallMs: clock.wallMs() };

@@ -7,6 +7,8 @@ export interface StoredRecoveryPoint extends RecoveryPointName {
   /** The uid of the Guest whose data the recovery point holds. */
   readonly guest?: string | undefined;
   readonly cause: RecoveryPointCause;
+  /** With the cause `Moved`: the `incarnation` of the disk to which a storage move copied all its data. */
+  readonly successor?: string | undefined;
   /** The space used exclusively by the recovery point. */
   readonly bytes: number;
   /** The recovery point contains something that Quorate did not create, such as an administrator's snapshot. */
@@ -41,8 +43,9 @@ export interface RecoveryPointStorage {
   /**
    * Turns a disk or copy into a recovery point with the cause `Moved`, after its volume has moved to another storage
    * or node. Succeeds if it is missing.
+   * @param successor see `StoredRecoveryPoint.successor`
    */
-  retire(id: VolumeId, wallMs: number): Promise<void>;
+  retire(id: VolumeId, wallMs: number, successor?: string): Promise<void>;
   /** Creates a recovery point from the named snapshot of a copy, for inspection. The copy is unchanged. */
   show(id: VolumeId, snapshot: string, wallMs: number): Promise<void>;
   open(name: string): Promise<OpenRecoveryPoint>;

@@ -37,11 +37,18 @@ export function driverOf({ storages, node }: MoveParts, { storage }: VolumeRef):
   throw new QuorateError("StorageMissing", `storage "${storage}" is not on ${node}; see Cluster.spec.storages`);
 }
 
-/** Turns a disk or copy that a storage move has made obsolete into a recovery point. */
-export async function retire(parts: MoveParts, ref: VolumeRef & { readonly guest?: string }): Promise<void> {
+/**
+ * Turns a disk or copy that a storage move has made obsolete into a recovery point.
+ * @param successor the incarnation of a disk that is known to have all its data. Only then may the point expire
+ */
+export async function retire(
+  parts: MoveParts,
+  ref: VolumeRef & { readonly guest?: string },
+  successor?: string,
+): Promise<void> {
   const driver = driverOf(parts, ref);
   await driver.requireGuest(ref, ref.guest);
-  await driver.recoveryPoints?.retire(ref, parts.clock.wallMs());
+  await driver.recoveryPoints?.retire(ref, parts.clock.wallMs(), successor);
   parts.onRetired();
 }
 

@@ -61,12 +61,20 @@ export async function finish(parts: MoveParts, journals: Journals, journal: Jour
   await resume(parts, journal);
   // Turn the old disks into recovery points before the move releases the guest's lock. Otherwise the next operation
   // could find them through a stale Guest object, and read outdated data.
-  for (const { from } of journal.pairs)
-    await retire(parts, from).catch((error: unknown) =>
-      log.warn({ guest: name, volume: from.volume }, `the old disk is retired later: ${classify(error).message}`),
+  for (const pair of journal.pairs)
+    await retireSource(parts, journal, pair).catch((error: unknown) =>
+      log.warn({ guest: name, volume: pair.from.volume }, `the old disk is retired later: ${classify(error).message}`),
     );
   log.info({ guest: name, volumes: journal.moved }, "volumes have moved to another storage");
   await journals.remove(name);
+}
+
+async function retireSource(parts: MoveParts, journal: Journal, { from, to }: Journal["pairs"][number]): Promise<void> {
+  const [state] = await driverOf(parts, to).inspect([to]);
+  const guest = parts.caches.guest(journal.process.name);
+  // If the guest has started again since the move, a failover may have replaced the new disk with older data.
+  const isSameRun = guest?.metadata.uid === journal.guestUid && (guest.status?.run?.number ?? 0) === journal.run;
+  await retire(parts, from, isSameRun && state?.replicaOf === undefined ? state?.incarnation : undefined);
 }
 
 async function resume({ drivers }: MoveParts, { process, mirrorId, phase, pairs }: Journal): Promise<void> {

@@ -249,10 +249,18 @@ groups:
           runbook_url: docs/troubleshooting.md#a-mirrored-guest-does-not-run
           summary: "{{ $labels.namespace }} and {{ $labels.peer }} do not agree on which is the primary of {{ $labels.guest }}"
           description: Compare kubectl quorate mirror -n {{ $labels.namespace }} with the same at the other site.
+      - alert: QuorateRecoveryPointUndecided
+        expr: max by (namespace, node) (quorate_recovery_points_undecided) > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          runbook_url: docs/troubleshooting.md#a-host-was-fenced
+          summary: A recovery point on {{ $labels.node }} may hold data that no other disk has
+          description: It stays until you discard or keep it. See kubectl quorate status -n {{ $labels.namespace }}.
       - alert: QuorateRecoveryPointExpires
         expr: max by (namespace, node) (quorate_recovery_points_expiring) > 0
         labels: { severity: info }
         annotations:
           runbook_url: docs/troubleshooting.md#a-host-was-fenced
-          summary: Data that a failover left on {{ $labels.node }} are discarded within a day
-          description: If you still need them, look at kubectl quorate recovery-points -n {{ $labels.namespace }}.
+          summary: A recovery point on {{ $labels.node }} is discarded within a day
+          description: If you still need its data, look at kubectl quorate recovery-points -n {{ $labels.namespace }}.

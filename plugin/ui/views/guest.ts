@@ -172,7 +172,7 @@ async function protectionRows(
           const note = joined([
             status.cause && CAUSES[status.cause],
             size(status.bytes),
-            expires && `expires ${expires}`,
+            expires ? `expires ${expires}` : "does not expire",
           ]);
           return {
             name,

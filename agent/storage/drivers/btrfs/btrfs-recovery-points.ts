@@ -32,7 +32,7 @@ import {
   type VolumeRecord,
 } from "./btrfs-volume.ts";
 
-type RecoveryPointRecord = Pick<StoredRecoveryPoint, "guest" | "cause" | "bytes"> & {
+type RecoveryPointRecord = Pick<StoredRecoveryPoint, "guest" | "cause" | "successor" | "bytes"> & {
   readonly isFileSystem?: true | undefined;
   /** A random id of the volume that the recovery point was made from. A recreated volume has a different one. */
   readonly incarnation?: string;
@@ -62,6 +62,7 @@ export class BtrfsRecoveryPoints implements RecoveryPointStorage {
     base: StoredSnapshot | undefined,
     wallMs: number,
     cause: StoredRecoveryPoint["cause"] = replicaOf === undefined ? "NodeLost" : "NewerCopy",
+    successor?: string,
   ): Promise<string> {
     const btrfs = this.#btrfs;
     const staged = volume.staging("keep");
@@ -83,6 +84,7 @@ export class BtrfsRecoveryPoints implements RecoveryPointStorage {
     const record: RecoveryPointRecord = {
       guest,
       cause,
+      successor,
       bytes: Math.min(written ?? whole, whole),
       isFileSystem,
       incarnation,
@@ -143,7 +145,7 @@ export class BtrfsRecoveryPoints implements RecoveryPointStorage {
     });
   }
 
-  async retire(id: VolumeId, wallMs: number): Promise<void> {
+  async retire(id: VolumeId, wallMs: number, successor?: string): Promise<void> {
     const { host } = this.#btrfs;
     const volume = new BtrfsVolume(this.#btrfs, this.#path, id);
     for (const purpose of ["receive", "fill", "remove"] as const) await this.#btrfs.destroy(volume.staging(purpose));
@@ -156,7 +158,7 @@ export class BtrfsRecoveryPoints implements RecoveryPointStorage {
       if (cause === "Moved" && incarnation === record.incarnation) await this.destroy(name);
     await volume.change((same) => same);
     if (record.versions.length > 0 || (await host.folders.isThere(volume.live)))
-      await this.make(volume, record, undefined, wallMs, "Moved");
+      await this.make(volume, record, undefined, wallMs, "Moved", successor);
     await volume.destroy();
   }
 

@@ -18,6 +18,8 @@ import { foldersIn, GUEST_FILE, guestIn, removeFolder } from "./directory-folder
  * storage, it would recreate the volume's folder if another node had just renamed it.
  */
 const NODE_LINK = "retired-by";
+/** Records `StoredRecoveryPoint.successor` in the same way. */
+const SUCCESSOR_LINK = "successor";
 
 /**
  * Recovery points on a Directory storage: the renamed folders of volumes that moved to another storage. On a shared
@@ -48,8 +50,9 @@ export class DirectoryRecoveryPoints implements RecoveryPointStorage {
         ...point,
         guest: await guestIn(this.#host, folder),
         cause: "Moved",
+        successor: files.find(({ name }) => name === SUCCESSOR_LINK)?.target,
         bytes: files.reduce((sum, { bytes }) => sum + bytes, 0),
-        hasForeignData: files.some(({ name }) => ![DISK_FILE, GUEST_FILE, NODE_LINK].includes(name)),
+        hasForeignData: files.some(({ name }) => ![DISK_FILE, GUEST_FILE, NODE_LINK, SUCCESSOR_LINK].includes(name)),
       });
     }
     return recoveryPoints;
@@ -60,7 +63,7 @@ export class DirectoryRecoveryPoints implements RecoveryPointStorage {
     return used + free;
   }
 
-  async retire(id: VolumeId, wallMs: number): Promise<void> {
+  async retire(id: VolumeId, wallMs: number, successor?: string): Promise<void> {
     const folder = `${this.#path}/${volumeName(id)}`;
     const run = (command: string, ...args: string[]) => this.#host.run(command, args, { timeoutMs: 30_000 });
     const isThere = async (name: string) => (await foldersIn(this.#host, this.#path, name)).length > 0;
@@ -69,6 +72,8 @@ export class DirectoryRecoveryPoints implements RecoveryPointStorage {
     while (await isThere(recoveryPointName(id, keptAt))) keptAt += 1000;
     try {
       await run("ln", "-sfT", "--", this.#node, `${folder}/${NODE_LINK}`);
+      const link = `${folder}/${SUCCESSOR_LINK}`;
+      await (successor === undefined ? run("rm", "-f", "--", link) : run("ln", "-sfT", "--", successor, link));
       // The folder becomes a recovery point. Make it root-only, so that a running QEMU cannot reopen the disk.
       await run("chmod", "0700", "--", folder);
       await run("mv", "-T", "--", folder, this.#of(recoveryPointName(id, keptAt)));

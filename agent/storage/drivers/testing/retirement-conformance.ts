@@ -9,13 +9,14 @@ export const retirementConformance = suite("retired volumes of a storage", retir
 
 function retirement(on: () => StoragesUnderTest): void {
   /** Retires the volume twice, then checks and destroys the single resulting recovery point. */
-  const retire = async (driver: StorageDriver, root: GuestVolume) => {
+  const retire = async (driver: StorageDriver, root: GuestVolume, copiedTo?: string) => {
     const kept = driver.recoveryPoints ?? assert.fail("it has none");
     const recoveryPointsOf = async () => (await kept.list()).filter(({ volume }) => volume.vmid === root.vmid);
-    for (const wallMs of [0, 5000]) await kept.retire(root, wallMs);
+    for (const wallMs of [0, 5000]) await kept.retire(root, wallMs, copiedTo);
     assert.equal((await driver.inspect([root]))[0]?.exists, false);
-    const [{ name, cause, guest, bytes, hasForeignData } = assert.fail("none"), ...more] = await recoveryPointsOf();
-    assert.deepEqual([cause, guest, hasForeignData, more], ["Moved", root.guest, false, []]);
+    const [{ name, cause, successor, guest, bytes, hasForeignData } = assert.fail("none"), ...more] =
+      await recoveryPointsOf();
+    assert.deepEqual([cause, successor, guest, hasForeignData, more], ["Moved", copiedTo, root.guest, false, []]);
     assert.ok(bytes > 0 && bytes < MIB, `${bytes} bytes`);
     assert.equal(await read(on().host, (await kept.open(name)).path, 5), "first");
     await kept.destroy(name);
@@ -31,7 +32,7 @@ function retirement(on: () => StoragesUnderTest): void {
       await carry(on(), root, { to });
       await retire(there, root);
     }
-    await retire(here, root);
+    await retire(here, root, "4711");
   });
 
   it("keeps two disks that are retired in one second", async () => {

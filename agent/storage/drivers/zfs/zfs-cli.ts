@@ -42,6 +42,8 @@ export const REPLACED_PROPERTY = "dev.quorate:replaced";
 export const INSPECTED_PROPERTY = "dev.quorate:inspected";
 /** ZFS property that marks a recovery point as left by a move between storages. Its value is the point's name. */
 export const MOVED_PROPERTY = "dev.quorate:moved";
+/** On a recovery point that a storage move left: the incarnation of the disk that got its data, or `none`. */
+export const SUCCESSOR_PROPERTY = "dev.quorate:successor";
 /** If this property is `false`, tools such as zfs-auto-snapshot skip the dataset. */
 export const AUTO_SNAPSHOT_PROPERTY = "com.sun:auto-snapshot";
 

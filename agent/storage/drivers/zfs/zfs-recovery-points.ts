@@ -21,6 +21,7 @@ import {
   REPLACED_PROPERTY,
   REPLICA_PROPERTY,
   type Settings,
+  SUCCESSOR_PROPERTY,
   TOOK_OVER_PROPERTY,
   type ZfsCli,
 } from "./zfs-cli.ts";
@@ -31,6 +32,9 @@ import type { ZfsParts } from "./zfs-parts.ts";
 import type { ZfsRollbacks } from "./zfs-rollbacks.ts";
 import { localOf, stateOf } from "./zfs-state.ts";
 import { requirePlainCopy } from "./zfs-stream.ts";
+
+/** This value overwrites the successor that an interrupted `retire` has left. */
+const NO_SUCCESSOR = "none";
 
 /** Recovery points on ZFS. Each is a read-only clone of one of the volume's snapshots. */
 export class ZfsRecoveryPoints implements RecoveryPointStorage {
@@ -51,7 +55,7 @@ export class ZfsRecoveryPoints implements RecoveryPointStorage {
     const names = here.flatMap((dataset) => parseRecoveryPointName(dataset.slice(this.#dataset.length + 1)) ?? []);
     const known = await this.#zfs.properties(
       names.map(({ name }) => this.#of(name)),
-      ["used", REPLACED_PROPERTY, INSPECTED_PROPERTY, MOVED_PROPERTY],
+      ["used", REPLACED_PROPERTY, INSPECTED_PROPERTY, MOVED_PROPERTY, SUCCESSOR_PROPERTY],
     );
     return names.flatMap((point) => {
       const dataset = this.#of(point.name);
@@ -64,7 +68,9 @@ export class ZfsRecoveryPoints implements RecoveryPointStorage {
       const cause = causeOf(point.name, own, foreign.length < below.length);
       // A recovery point left by a disk restore (`Replaced`) is an unmodified ZFS clone, whose `used` is nearly zero.
       const bytes = Number(own.get(cause === "Replaced" ? "referenced" : "used")?.value ?? 0);
-      return { ...point, guest: localOf(own, GUEST_PROPERTY), cause, bytes, hasForeignData: foreign.length > 0 };
+      const [guest, successor] = [localOf(own, GUEST_PROPERTY), localOf(own, SUCCESSOR_PROPERTY)];
+      const moved = cause === "Moved" && successor !== NO_SUCCESSOR && { successor };
+      return { ...point, guest, cause, ...moved, bytes, hasForeignData: foreign.length > 0 };
     });
   }
 
@@ -106,7 +112,7 @@ export class ZfsRecoveryPoints implements RecoveryPointStorage {
     await this.#zfs.change("set", `${REPLACED_PROPERTY}=yes`, await this.#rollbacks.swap(id, wallMs));
   }
 
-  async retire(id: VolumeId, wallMs: number): Promise<void> {
+  async retire(id: VolumeId, wallMs: number, successor = NO_SUCCESSOR): Promise<void> {
     const { host, staging, formatOf } = this.#parts;
     const dataset = datasetOf(this.#dataset, id);
     await this.#rollbacks.finish(id);
@@ -119,6 +125,7 @@ export class ZfsRecoveryPoints implements RecoveryPointStorage {
     while ((await this.#zfs.own(recoveryPointDataset(this.#dataset, id, keptAt))) !== undefined) keptAt += 1000;
     // Disable automatic snapshots: another tool's snapshot would keep the recovery point from expiring.
     await this.#zfs.set(dataset, own, {
+      [SUCCESSOR_PROPERTY]: successor,
       [MOVED_PROPERTY]: recoveryPointName(id, keptAt),
       [AUTO_SNAPSHOT_PROPERTY]: "false",
     });

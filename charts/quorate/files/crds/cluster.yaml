@@ -664,7 +664,9 @@ spec:
                   title: RecoveryPointLimits
                   type: object
                   default: {}
-                  description: How long recovery points are kept. An event announces each RecoveryPoint a day before it is discarded.
+                  description: >-
+                    How long recovery points are kept. One that may hold lost writes, as after a failover, stays until you discard it or set
+                    lostWritesMaxAgeDays. An event announces each expiry a day ahead.
                   properties:
                     maxAgeDays:
                       type: integer
@@ -672,14 +674,22 @@ spec:
                       minimum: 1
                       maximum: 36500
                       default: 14
-                      description: A RecoveryPoint is discarded after so many days. Default 14.
+                      description: A RecoveryPoint that a restore, an inspection or a completed storage move left is discarded after so many days. Default 14.
                     maxPoolPercent:
                       type: integer
                       format: int32
                       minimum: 1
                       maximum: 100
                       default: 10
-                      description: When those of a storage on one node use more of its pool, the oldest are discarded. Default 10.
+                      description: When such points of a storage on one node use more of its pool, the oldest are discarded. Default 10.
+                    lostWritesMaxAgeDays:
+                      type: integer
+                      format: int32
+                      minimum: 1
+                      maximum: 36500
+                      description: >-
+                        Any other RecoveryPoint is discarded after so many days, even if it is the only holder of a write. This includes existing
+                        ones. Default none, so they stay.
                 migration:
                   title: ClusterMigration
                   type: object

@@ -56,6 +56,7 @@ spec:
           description: >-
             Data of one volume that its guest did not continue with, such as what it wrote last on a node that was lost. The agent of that node makes
             the object, and makes it again if it is deleted. Only spec.state Discarded and the limits of Cluster.spec.recoveryPoints destroy data.
+            By default, no limit applies to one that may hold lost writes.
           required: [spec]
           properties:
             apiVersion:
@@ -107,7 +108,9 @@ spec:
                   type: string
                   enum: [Automatic, Never]
                   default: Automatic
-                  description: "Automatic: it is discarded by the limits of Cluster.spec.recoveryPoints. Never: only by you. Default Automatic."
+                  description: >-
+                    Automatic: it is discarded if a limit of Cluster.spec.recoveryPoints applies to it. Never: only by you, and it is not listed as
+                    a problem. Default Automatic.
             status:
               title: RecoveryPointStatus
               type: object
