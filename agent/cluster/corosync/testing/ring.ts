@@ -2,6 +2,7 @@ import { type ChildProcess, execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
 import { existsSync, readFileSync } from "node:fs";
 import { systemClock } from "../../../../lib/clock.ts";
+import { retryWhile } from "../../../../lib/testing/retry.ts";
 import { type Host, podHost } from "../../../host/index.ts";
 import { type AppliedConfig, applyConfig, type WantedConfig } from "../config-file.ts";
 
@@ -93,14 +94,8 @@ export async function until(
 }
 
 /** Retries as the agent does, because corosync refuses a reload while the members of a new ring synchronize. */
-export async function applyWhenSettled(host: Host, wanted: WantedConfig): Promise<AppliedConfig> {
-  for (const deadline = systemClock.elapsedMs() + 60_000; ; await systemClock.sleep(150)) {
-    try {
-      return await applyConfig(host, wanted);
-    } catch (error) {
-      if (systemClock.elapsedMs() > deadline || !String(error).includes("CS_ERR_TRY_AGAIN")) throw error;
-    }
-  }
+export function applyWhenSettled(host: Host, wanted: WantedConfig): Promise<AppliedConfig> {
+  return retryWhile(/CS_ERR_TRY_AGAIN/, () => applyConfig(host, wanted));
 }
 
 async function makeNode(
@@ -118,8 +113,8 @@ async function makeNode(
   for (const l of [0, 1]) {
     inFabric("link", "add", `n${id}l${l}`, "type", "veth", "peer", "name", `eth${l}`, "netns", String(held.pid));
     inFabric("link", "set", `n${id}l${l}`, "master", `br${l}`, "up");
-    await host.run("ip", ["address", "add", `10.9.${l}.${id}/24`, "dev", `eth${l}`], { timeoutMs: 5000 });
-    await host.run("ip", ["link", "set", `eth${l}`, "up"], { timeoutMs: 5000 });
+    await host.run("ip", ["address", "add", `10.9.${l}.${id}/24`, "dev", `eth${l}`], { timeoutMs: 60_000 });
+    await host.run("ip", ["link", "set", `eth${l}`, "up"], { timeoutMs: 60_000 });
   }
   let daemon: ChildProcess | undefined;
   const corosync = () => {

@@ -3,6 +3,7 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, truncateSync,
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
+import { retryWhile } from "../../../../lib/testing/retry.ts";
 import { type Host, podHost } from "../../../host/index.ts";
 
 /** A test host with a private, empty storage, mounted at /run/pool/guests. */
@@ -136,14 +137,8 @@ async function holdMounts(script: string): Promise<ChildProcess & { pid: number 
 }
 
 /** Retries while a dataset is busy. Userland ZFS notices late that a process has closed it. */
-export async function whenNotBusy<T>(command: () => Promise<T>): Promise<T> {
-  for (const deadline = Date.now() + 30_000; ; await delay(100)) {
-    try {
-      return await command();
-    } catch (error) {
-      if (Date.now() > deadline || !/is busy/.test(String(error))) throw error;
-    }
-  }
+export function whenNotBusy<T>(command: () => Promise<T>): Promise<T> {
+  return retryWhile(/is busy/, command);
 }
 
 /** Spawns a process that is killed when this process exits for any reason. */
