@@ -6,6 +6,7 @@ import { randomUUID } from "node:crypto";
 import { readdirSync, readFileSync } from "node:fs";
 import { constants } from "node:os";
 import { labsHeldBy, tearDown, waitFor } from "../lab/index.ts";
+import { identifyProcess, processLives } from "../tools/index.ts";
 
 const MARK = `TEST_RUN_${randomUUID().replaceAll("-", "")}`;
 
@@ -42,8 +43,17 @@ export function stopFilesOf(batch: string, runner: number | undefined): Promise<
 }
 
 async function stopProcesses(): Promise<void> {
-  await killWithLabs(ownProcesses());
-  await waitFor(() => kill(ownProcesses()) === 0, 30_000, "the processes of the tests to end");
+  const pids = ownProcesses();
+  // A dying process loses its environment and its parent before it ends, so a later search would miss it.
+  const killed = pids.flatMap((pid) => identifyProcess(pid) ?? []);
+  await killWithLabs(pids);
+  const haveEnded = () => {
+    const late = ownProcesses();
+    killed.push(...late.flatMap((pid) => identifyProcess(pid) ?? []));
+    kill(late);
+    return !killed.some(processLives);
+  };
+  await waitFor(haveEnded, 30_000, "the processes of the tests to end");
 }
 
 async function killWithLabs(pids: readonly number[]): Promise<void> {
@@ -63,7 +73,7 @@ function ownProcesses(batch?: string): number[] {
   return [...own];
 }
 
-function kill(pids: readonly number[]): number {
+function kill(pids: readonly number[]): void {
   for (const pid of pids) {
     try {
       process.kill(pid, "SIGKILL");
@@ -71,7 +81,6 @@ function kill(pids: readonly number[]): number {
       // The process has exited.
     }
   }
-  return pids.length;
 }
 
 /** Empty if the process has ended, or belongs to another user. */
