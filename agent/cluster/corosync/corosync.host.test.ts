@@ -9,6 +9,36 @@ import { applyWhenSettled, makeRing, type Ring, type RingNode, ringUnavailable, 
 
 const TIMEOUT_MS = 60_000;
 
+const ask = (node: RingNode): Promise<Quorum> => readQuorum(node.host, { timeoutMs: TIMEOUT_MS });
+
+async function untilVotes(total: number, ...nodes: RingNode[]): Promise<number> {
+  let last = "";
+  const everywhere = async () => {
+    const answers = await Promise.all(nodes.map(ask));
+    last = JSON.stringify(answers);
+    return answers.every((quorum) => quorum.state === "Running" && quorum.quorate && quorum.votes.total === total);
+  };
+  return until(
+    `${total} votes on ${nodes.map(({ id }) => `n${id}`).join(", ")}`,
+    everywhere,
+    () => `${last}\n${nodes[0]?.log()}`,
+  );
+}
+
+/** @param wanted for each node and each of its links, the ids of the peers that it reports as unreachable */
+async function untilUnreached(nodes: readonly RingNode[], wanted: number[][][]): Promise<void> {
+  const unreached = async ({ host }: RingNode) => {
+    const { running } = await readStatus(host, { timeoutMs: TIMEOUT_MS });
+    return running?.links.map(({ peers }) => peers.flatMap(({ nodeId, connected }) => (connected ? [] : [nodeId])));
+  };
+  let seen = "";
+  const isSeen = async () => {
+    seen = JSON.stringify(await Promise.all(nodes.map(unreached)));
+    return seen === JSON.stringify(wanted);
+  };
+  await until(`the unreachable peers ${JSON.stringify(wanted)}`, isSeen, () => seen);
+}
+
 /** The tests share one ring and depend on their order. */
 describe("a ring of real corosyncs", { skip: ringUnavailable() }, () => {
   let ring: Ring;
@@ -24,20 +54,6 @@ describe("a ring of real corosyncs", { skip: ringUnavailable() }, () => {
   });
   after(async () => ring?.[Symbol.asyncDispose]());
 
-  const ask = (node: RingNode): Promise<Quorum> => readQuorum(node.host, { timeoutMs: TIMEOUT_MS });
-  async function untilVotes(total: number, ...nodes: RingNode[]): Promise<number> {
-    let last = "";
-    const everywhere = async () => {
-      const answers = await Promise.all(nodes.map(ask));
-      last = JSON.stringify(answers);
-      return answers.every((quorum) => quorum.state === "Running" && quorum.quorate && quorum.votes.total === total);
-    };
-    return until(
-      `${total} votes on ${nodes.map(({ id }) => `n${id}`).join(", ")}`,
-      everywhere,
-      () => `${last}\n${nodes[0]?.log()}`,
-    );
-  }
   const silentLog = () => {
     const log = processLog("test");
     log.level = "silent";
@@ -56,10 +72,7 @@ describe("a ring of real corosyncs", { skip: ringUnavailable() }, () => {
 
   test("its status: quorum, members, versions, links with their peers", async () => {
     // The ring forms as soon as one link is up.
-    await until("both links", async () => {
-      const { running } = await readStatus(n1.host, { timeoutMs: TIMEOUT_MS });
-      return running?.links.every(({ peers }) => peers.every(({ connected }) => connected)) === true;
-    });
+    await untilUnreached([n1], [[[], []]]);
     const { quorum, version, running } = await readStatus(n1.host, { timeoutMs: TIMEOUT_MS });
     assert.ok(quorum.state === "Running");
     assert.equal(quorum.nodeId, 1);
@@ -92,37 +105,13 @@ describe("a ring of real corosyncs", { skip: ringUnavailable() }, () => {
     );
   });
 
-  test("one of two links down is seen on that link, and quorum is kept", async () => {
+  test("one of two links down is seen on that link, and quorum is kept", async (t) => {
+    t.after(() => n3.link("up"));
     n3.link("down", 0);
-    const linkToN3 = async (number: number) => {
-      const { running } = await readStatus(n1.host, { timeoutMs: TIMEOUT_MS });
-      return running?.links[number]?.peers.find(({ nodeId }) => nodeId === 3)?.connected;
-    };
-    await until("n1 sees link 0 to n3 down", async () => (await linkToN3(0)) === false);
-    assert.equal(await linkToN3(1), true);
+    await untilUnreached([n1], [[[3], []]]);
     await untilVotes(3, n1, n2, n3);
     n3.link("up", 0);
-    await until("n1 sees link 0 to n3 up", async () => (await linkToN3(0)) === true);
-  });
-
-  test("two hosts that cannot reach each other both report it, and the third reaches both", async () => {
-    const routes = async (verb: "add" | "delete") => {
-      for (const l of [0, 1])
-        await n1.host.run("ip", ["route", verb, "blackhole", `10.9.${l}.3`], { timeoutMs: TIMEOUT_MS });
-    };
-    const unreached = async ({ host }: RingNode) => {
-      const { running } = await readStatus(host, { timeoutMs: TIMEOUT_MS });
-      return running?.links.map(({ peers }) => peers.flatMap(({ nodeId, connected }) => (connected ? [] : [nodeId])));
-    };
-    await routes("add");
-    let seen: unknown;
-    const isSeen = async () => {
-      seen = await Promise.all([n1, n2, n3].map(unreached));
-      return JSON.stringify(seen) === "[[[3],[3]],[[],[]],[[1],[1]]]";
-    };
-    await until("the pair is seen", isSeen, () => JSON.stringify(seen));
-    await routes("delete");
-    await untilVotes(3, n1, n2, n3);
+    await untilUnreached([n1], [[[], []]]);
   });
 
   test("a fourth node is added live: the members first, the new node last", async () => {
@@ -167,6 +156,7 @@ describe("a ring of real corosyncs", { skip: ringUnavailable() }, () => {
     watch.start();
     t.after(() => watch.stop());
     await until("the watch sees it running", async () => states.includes("Running"));
+    t.after(() => n2.signal("SIGCONT"));
     n2.signal("SIGSTOP");
     assert.equal((await readQuorum(n2.host, { timeoutMs: 1000 })).state, "Unresponsive");
     await until("the watch sees it frozen", async () => states.at(-1) === "Unresponsive");
@@ -193,6 +183,7 @@ describe("a ring of real corosyncs", { skip: ringUnavailable() }, () => {
     watch.start();
     t.after(() => watch.stop());
     await until("the watch on n3 sees quorum", async () => reports.at(-1) === true);
+    t.after(() => n3.link("up"));
     n3.link("down");
     await until("the watch on n3 sees the loss of quorum", async () => reports.at(-1) === false);
     await untilVotes(3, n1, n2);
@@ -203,4 +194,30 @@ describe("a ring of real corosyncs", { skip: ringUnavailable() }, () => {
     await until("the watch on n3 sees quorum again", async () => reports.at(-1) === true);
     await untilVotes(4, n1, n2, n3);
   });
+});
+
+test("two hosts that cannot reach each other both report it, and the third reaches both", {
+  skip: ringUnavailable(),
+}, async () => {
+  // The token outlasts the test. Once it is lost, corosync forms one membership after another in this topology, and
+  // can leave queries unanswered for as long as that goes on. The links have their own timers.
+  await using ring = await makeRing({ tokenMilliseconds: 600_000 });
+  const nodes = [await ring.addNode(), await ring.addNode(), await ring.addNode()];
+  for (const node of nodes) {
+    // By default, a dropped token would be resent only after a quarter of its timeout.
+    await node.configure(ring.config(1, [1, 2, 3]).replace("totem {", "totem {\n  token_retransmit: 250"));
+    node.start();
+  }
+  const routes = async (verb: "add" | "delete") => {
+    for (const l of [0, 1])
+      await nodes[0].host.run("ip", ["route", verb, "blackhole", `10.9.${l}.3`], { timeoutMs: TIMEOUT_MS });
+  };
+  const onBothLinks = (...byNode: number[][]) => byNode.map((ids) => [ids, ids]);
+  await untilVotes(3, ...nodes);
+  await untilUnreached(nodes, onBothLinks([], [], []));
+  await routes("add");
+  await untilUnreached(nodes, onBothLinks([3], [], [1]));
+  await routes("delete");
+  await untilUnreached(nodes, onBothLinks([], [], []));
+  await untilVotes(3, ...nodes);
 });
