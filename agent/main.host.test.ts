@@ -2,16 +2,15 @@ import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { createInterface } from "node:readline";
 import { test } from "node:test";
+import { until } from "../lib/kube/testing/until.ts";
 
 const skip = process.getuid?.() !== 0 && "needs root for a /run of its own";
 
-test("a second agent on a host names the first, and waits until it exits", {
-  skip,
-  timeout: 60_000,
-}, async () => {
+test("a second agent on a host names the first, and waits until it exits", { skip }, async (t) => {
   // Another process holds the lock as an agent does, until it is told to go.
   const script = `mount -t tmpfs tmpfs /run && mkdir /run/quorate && echo "process 1, DaemonSet" >/run/quorate/agent.lock &&
     { flock /run/quorate/agent.lock sh -c 'echo held >&2; read _' <&3 & }
+    while flock --nonblock /run/quorate/agent.lock true; do sleep 0.05; done
     exec "$@"`;
   const program = [
     process.execPath,
@@ -26,27 +25,17 @@ test("a second agent on a host names the first, and waits until it exits", {
     ["--mount", "sh", "-c", `exec 3<&0; ${script}`, "sh", ...program, "--kubeconfig", "/nowhere/kubeconfig"],
     { cwd: `${import.meta.dirname}/..`, stdio: ["pipe", "pipe", "pipe"] },
   );
-  const lines: string[] = [];
-  let heard = () => {};
-  for (const stream of [child.stdout, child.stderr])
-    createInterface({ input: stream }).on("line", (line) => {
-      lines.push(line);
-      heard();
-    });
-  const says = async (what: RegExp) => {
-    while (!lines.some((line) => what.test(line)))
-      await new Promise<void>((resolve) => {
-        heard = resolve;
-      });
-  };
-  try {
-    await says(/another agent serves this host \(process 1, DaemonSet\)/);
-    assert.ok(!lines.some((line) => line.includes("/nowhere")), "it has not even looked for its API server");
-    child.stdin.end("go\n");
-    await says(/\/nowhere\/kubeconfig/);
-  } finally {
+  t.after(() => {
+    child.stdin.end();
     child.kill("SIGKILL");
-  }
+  });
+  let printed = "";
+  for (const stream of [child.stdout, child.stderr]) stream.on("data", (text) => (printed += text));
+  const says = (what: string) => until(`the agent says "${what}"`, () => printed.includes(what));
+  await says("another agent serves this host (process 1, DaemonSet)");
+  assert.ok(!printed.includes("/nowhere"), "it has not even looked for its API server");
+  child.stdin.end("go\n");
+  await says("/nowhere/kubeconfig");
 });
 
 test("an agent detects hung guests even when no API server answers", {

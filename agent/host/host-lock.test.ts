@@ -24,12 +24,13 @@ test("the lock is exclusive; a contender learns the holder, and acquires it afte
   await second[Symbol.asyncDispose]();
 });
 
-test("another process holds the lock until it exits, even by a kill", async () => {
+test("another process holds the lock until it exits, even by a kill", async (t) => {
   using host = new FakeHost();
   mkdirSync(dirname(host.path(LOCK)), { recursive: true });
   const other = spawn("flock", ["--no-fork", host.path(LOCK), "sh", "-c", "echo locked; exec sleep 600"], {
     stdio: ["ignore", "pipe", "ignore"],
   });
+  t.after(() => other.kill("SIGKILL"));
   const gone = once(other, "exit");
   await once(other.stdout, "data");
   assert.equal(await takeHostLock(host, LOCK, "me"), "it has not identified itself yet");
@@ -38,14 +39,14 @@ test("another process holds the lock until it exits, even by a kill", async () =
   await held(await takeHostLock(host, LOCK, "me"))[Symbol.asyncDispose]();
 });
 
-test("child processes do not inherit the lock", async () => {
+test("child processes do not inherit the lock", async (t) => {
   using host = new FakeHost();
   const lock = held(await takeHostLock(host, LOCK, "me"));
   const child = spawn("sleep", ["600"], { stdio: "ignore" });
+  t.after(() => child.kill("SIGKILL"));
   await once(child, "spawn");
   await lock[Symbol.asyncDispose]();
   await held(await takeHostLock(host, LOCK, "the next"))[Symbol.asyncDispose]();
-  child.kill("SIGKILL");
 });
 
 test("a lock that cannot be taken for another reason is an error, not contention", async () => {

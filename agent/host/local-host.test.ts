@@ -15,6 +15,7 @@ import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
+import { until } from "../../lib/kube/testing/until.ts";
 import { CommandError } from "./host.ts";
 import { localHost } from "./local-host.ts";
 
@@ -84,8 +85,9 @@ describe("run", () => {
     const script = `trap "" TERM; sleep 1000 & echo $$ $! > ${pids}; wait; wait`;
     const failed = await reasonOf(host.run("bash", ["-c", script], { timeoutMs: 15_000 }));
     assert.equal(failed.reason, "CommandTimeout");
+    // A killed process closes its output before it ends.
     for (const pid of readFileSync(pids, "utf8").trim().split(" "))
-      assert.ok(!isAlive(pid), `process ${pid} still runs`);
+      await until(`the end of process ${pid}`, () => !isAlive(pid));
   });
 
   test("a command that ended, while its child holds the output open, ends at the time-out", async () => {

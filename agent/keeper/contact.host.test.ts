@@ -32,11 +32,7 @@ describe("which hosts reach each other", { skip: ringUnavailable() }, () => {
     });
   });
   after(async () => {
-    for (const keeper of keepers) {
-      const ended = once(keeper, "exit");
-      keeper.kill("SIGKILL");
-      await ended;
-    }
+    for (const keeper of keepers) if (keeper.kill("SIGKILL")) await once(keeper, "exit");
     await ring?.[Symbol.asyncDispose]();
   });
 
@@ -59,10 +55,11 @@ describe("which hosts reach each other", { skip: ringUnavailable() }, () => {
   });
 
   test("the others know for how long it has been silent, and that the third is not", async () => {
-    const reply = await until(
-      "n2 has heard nothing of n1 for 5 s",
-      async () => silenceOf(await ask(1), 1) >= 5000,
-    ).then(() => ask(1));
+    let reply: Awaited<ReturnType<typeof ask>>;
+    await until("n2 has heard nothing of n1 for 5 s", async () => {
+      reply = await ask(1);
+      return silenceOf(reply, 1) >= 5000;
+    });
     assert.ok(silenceOf(reply, 3) < (LONG ? 1500 : silenceOf(reply, 1)), JSON.stringify(reply?.contact));
     assert.equal(reply?.contact?.inTouch, true);
   });
@@ -99,5 +96,7 @@ async function startKeeper(node: RingNode): Promise<ChildProcess> {
     join(import.meta.dirname, "../../bin/main.ts"),
   ];
   const files = ["--config", "/run/keeper.json", "--state", "/run/keeper-state.json", "--socket", SOCKET];
-  return spawn("nsenter", [...namespaces, ...program, "keeper", ...files], { stdio: ["ignore", "ignore", "inherit"] });
+  return spawn("setpriv", ["--pdeathsig", "KILL", "nsenter", ...namespaces, ...program, "keeper", ...files], {
+    stdio: ["ignore", "ignore", "inherit"],
+  });
 }

@@ -99,7 +99,8 @@ describe("the keeper's process", { skip: ringUnavailable() }, () => {
   }
   async function kill(signal: NodeJS.Signals): Promise<void> {
     if (keeper === undefined || keeper.exitCode !== null || keeper.signalCode !== null) return;
-    const ended = once(keeper, "exit");
+    // Its last lines can arrive after "exit".
+    const ended = once(keeper, "close");
     keeper.kill(signal);
     await ended;
   }
@@ -213,11 +214,14 @@ describe("the keeper's process", { skip: ringUnavailable() }, () => {
 
   test("stops petting when corosync is killed", async () => {
     await node.kill();
-    await stopsPetting(POLL_MS);
-    await silentFor(1500);
-    assert.match((await status())?.error ?? "", /not petting: corosync gave no answer/);
-    assert.equal((await client().quorum()).state, "Stopped");
-    node.start();
+    try {
+      await stopsPetting(POLL_MS);
+      await silentFor(1500);
+      assert.match((await status())?.error ?? "", /not petting: corosync gave no answer/);
+      assert.equal((await client().quorum()).state, "Stopped");
+    } finally {
+      node.start();
+    }
     await petted(1);
     // The permanent connection belongs to the corosync that died.
     await until(
@@ -270,7 +274,7 @@ describe("the keeper's process", { skip: ringUnavailable() }, () => {
     log = "";
     start();
     assert.ok(keeper !== undefined);
-    const [code] = await once(keeper, "exit");
+    const [code] = await once(keeper, "close");
     keeper = first;
     assert.notEqual(code, 0);
     assert.match(log, /another keeper answers/);

@@ -70,21 +70,21 @@ test("a closed connection is never taken for the end of the stream", async () =>
   }
 });
 
-test("silence times out, and a keepalive prevents that", async () => {
+test("silence times out, and a keepalive prevents that", async (t) => {
+  t.mock.timers.enable({ apis: ["setTimeout"] });
   const { feed, reader } = connection();
-  const alive = setInterval(() => feed(aliveFrame), 20);
   const next = reader.next(200);
-  next.catch(() => {});
-  await new Promise((resolve) => setTimeout(resolve, 400));
-  clearInterval(alive);
-  const settled = await Promise.race([
-    next.then(
-      () => true,
-      () => true,
-    ),
-    Promise.resolve(false),
-  ]);
-  assert.equal(settled, false, "still waiting while there was life");
+  const onEnd = t.mock.fn();
+  next.then(onEnd, onEnd);
+  for (let i = 0; i < 4; i++) {
+    feed(aliveFrame);
+    // The stream takes one turn of the event loop to deliver the frame, and the reader another to wake up.
+    for (const _ of [1, 2, 3]) await new Promise(setImmediate);
+    t.mock.timers.tick(199);
+  }
+  await new Promise(setImmediate);
+  assert.equal(onEnd.mock.callCount(), 0, "still waiting while there was life");
+  t.mock.timers.tick(1);
   await assert.rejects(next, { reason: "ConnectionLost", message: /silent for 200 ms/ });
 });
 

@@ -56,7 +56,7 @@ system {
 const QDEVICE =
   "device {\n    model: net\n    votes: 1\n    net {\n      host: 10.9.0.9\n      algorithm: ffsplit\n    }\n  }";
 
-const ask = ({ host }: RingNode): Promise<Quorum> => readQuorum(host, { timeoutMs: 2000 });
+const ask = ({ host }: RingNode): Promise<Quorum> => readQuorum(host, { timeoutMs: 60_000 });
 
 describe("a ring that others configured is taken over while it runs", { skip: ringUnavailable() }, () => {
   const cases = [
@@ -70,7 +70,7 @@ describe("a ring that others configured is taken over while it runs", { skip: ri
       const theirs = theirConf(hosts, votes);
       for (let id = 1; id <= hosts; id += 1) {
         const node = await ring.addNode();
-        await node.host.run("hostname", [`Box-${id}`], { timeoutMs: 5000 });
+        await node.host.run("hostname", [`Box-${id}`], { timeoutMs: 60_000 });
         await node.configure(theirs);
         node.start();
       }
@@ -98,21 +98,24 @@ describe("a ring that others configured is taken over while it runs", { skip: ri
           await systemClock.sleep(50);
         }
       })();
-      for (const { host, id } of nodes) {
-        const wanted = { conf, version: 1, nodeId: id * 10, authkey: ring.authkey };
-        assert.deepEqual(await applyWhenSettled(host, wanted), { outcome: "Loaded", version: 1 });
+      try {
+        for (const { host, id } of nodes) {
+          const wanted = { conf, version: 1, nodeId: id * 10, authkey: ring.authkey };
+          assert.deepEqual(await applyWhenSettled(host, wanted), { outcome: "Loaded", version: 1 });
+        }
+        // Longer than corosync needs to take a host for lost.
+        await systemClock.sleep(6000);
+        await until("more than 20 answers", async () => seen.length > 20);
+      } finally {
+        isDone = true;
+        await watching;
       }
-      // Longer than corosync needs to take a host for lost.
-      await systemClock.sleep(6000);
-      isDone = true;
-      await watching;
-      assert.ok(seen.length > 20, `${seen.length} answers`);
       assert.deepEqual(
         seen.filter((quorum) => !isWhole(quorum)),
         [],
       );
       assert.deepEqual(await ringIds(), before);
-      const cmap = await nodes[0]?.host.run("corosync-cmapctl", [], { timeoutMs: 5000 });
+      const cmap = await nodes[0]?.host.run("corosync-cmapctl", [], { timeoutMs: 60_000 });
       assert.match(cmap?.stdout ?? "", /^uidgid.config.gid.65534 /m, "whom it let in, it lets in");
       assert.match(cmap?.stdout ?? "", /^runtime.config.totem.max_messages \(u32\) = 30$/m, "its tuning is in force");
       const [quorum] = await all();

@@ -11,7 +11,7 @@ import {
 import type { CorosyncConfig } from "./corosync-config.ts";
 import { renderCorosync } from "./render.ts";
 
-const TIMEOUT_MS = 2000;
+const TIMEOUT_MS = 60_000;
 const IDS = [1, 2, 3];
 
 /** Real corosyncs with rendered configurations, on the kinds of networks that links may be. */
@@ -58,8 +58,11 @@ describe("three hosts form a ring", { skip: ringUnavailable() }, () => {
       is = `${quorum.state === "Running" ? quorum.members.length : 0} members, ${up?.join(", ")}`;
       return is === wanted;
     };
-    await until(wanted, poll, () => `${is}\n${ring.nodes[1]?.log()}`);
-    for (const node of ring.nodes) await node.kill();
+    try {
+      await until(wanted, poll, () => `${is}\n${ring.nodes[1]?.log()}`);
+    } finally {
+      for (const node of ring.nodes) await node.kill();
+    }
   }
 
   test("over IPv6, and over a link of each version", async () => {

@@ -28,8 +28,7 @@ describe("a host whose own name is not that of its node", { skip: ringUnavailabl
       id = quorum.state === "Running" ? quorum.nodeId : undefined;
       return id !== undefined;
     };
-    await until(`corosync of "${hostName}" runs`, runs, () => n1.log());
-    await n1.kill();
+    await until(`corosync of "${hostName}" runs`, runs, () => n1.log()).finally(n1.kill);
     return id;
   }
 

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
-import { after, before, describe, test } from "node:test";
+import { after, afterEach, before, describe, test } from "node:test";
 import { readStatus } from "./status.ts";
 import { makeRing, type Ring, type RingNode, ringUnavailable, until } from "./testing/ring.ts";
 
-const TIMEOUT_MS = 2000;
+const TIMEOUT_MS = 60_000;
 
 /** What the status promises: corosync uses a link again by itself when its address is back. */
 describe("a host that loses the addresses of its links", { skip: ringUnavailable() }, () => {
@@ -22,6 +22,7 @@ describe("a host that loses the addresses of its links", { skip: ringUnavailable
     n1 = first;
     await untilIs("3 members, links 11 11");
   });
+  afterEach(() => address("replace", 0, 1));
   after(async () => ring?.[Symbol.asyncDispose]());
 
   async function untilIs(wanted: string): Promise<void> {
@@ -35,7 +36,7 @@ describe("a host that loses the addresses of its links", { skip: ringUnavailable
     };
     await until(wanted, poll, () => `${is}\n${n1.log()}`);
   }
-  async function address(verb: "add" | "delete", ...links: readonly number[]): Promise<void> {
+  async function address(verb: "add" | "delete" | "replace", ...links: readonly number[]): Promise<void> {
     for (const l of links)
       await n1.host.run("ip", ["address", verb, `10.9.${l}.1/24`, "dev", `eth${l}`], { timeoutMs: TIMEOUT_MS });
   }

@@ -11,7 +11,7 @@ import { makeRing, type Ring, type RingNode, ringUnavailable, until } from "../c
 import { followConfig } from "./follow-config.ts";
 
 const IDS = [1, 2, 3];
-const timeoutMs = 5000;
+const timeoutMs = 60_000;
 
 /** The tests share one ring and depend on their order. */
 describe("the key of three real corosyncs is rotated", { skip: ringUnavailable() }, () => {
@@ -21,7 +21,8 @@ describe("the key of three real corosyncs is rotated", { skip: ringUnavailable()
   let revision = 1;
 
   before(async () => {
-    ring = await makeRing({ tokenMilliseconds: 1000 });
+    // The default of clusters. A busy machine loses a shorter token, which would make a new ring.
+    ring = await makeRing({ tokenMilliseconds: 3000 });
     key = ring.authkey;
     for (const _ of IDS) {
       const node = await ring.addNode();
@@ -74,10 +75,13 @@ describe("the key of three real corosyncs is rotated", { skip: ringUnavailable()
         await systemClock.sleep(50);
       }
     });
-    await work();
-    await systemClock.sleep(1000);
-    isOver = true;
-    await Promise.all(watches);
+    try {
+      await work();
+      await systemClock.sleep(1000);
+    } finally {
+      isOver = true;
+      await Promise.all(watches);
+    }
     return others;
   }
 

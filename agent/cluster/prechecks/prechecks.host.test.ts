@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { type ChildProcess, spawn } from "node:child_process";
 import { createInterface } from "node:readline";
-import { after, before as beforeAll, describe, test } from "node:test";
+import { after, afterEach, before as beforeAll, describe, test } from "node:test";
 import { fileURLToPath } from "node:url";
 import type { Precheck } from "../../../crds/index.ts";
 import { systemClock } from "../../../lib/clock.ts";
@@ -48,6 +48,10 @@ describe("the network is tested on the ports of a running corosync", { skip: rin
     });
     inNode(members[0] as RingNode, TRAFFIC);
     before = await trouble();
+  });
+  afterEach(async () => {
+    for (const node of ring.nodes) await nft(node);
+    joining.largestPacket(1500, 1);
   });
   after(async () => {
     for (const end of ends) end();
@@ -111,7 +115,6 @@ describe("the network is tested on the ports of a running corosync", { skip: rin
     // For longer than an earlier packet counts.
     await systemClock.sleep(FRESH_MS + 1000);
     assert.ok(allPass(), JSON.stringify(found));
-    for (const node of [...members, joining]) await nft(node);
   });
 
   test("an address that this host does not have is told as such", () => {

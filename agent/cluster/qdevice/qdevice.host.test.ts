@@ -73,12 +73,17 @@ describe("a QDevice for two hosts", { skip: ringUnavailable() }, () => {
     run(`device ${node.id}`, node, ["corosync-qdevice", "-f"]);
   }
 
-  test("the host that is cut off loses quorum, and the other keeps it", async () => {
+  test("the host that is cut off loses quorum, and the other keeps it", async (t) => {
     const lost: string[] = [];
     let watches = true;
     const watch = (async () => {
       while (watches) if ((await quorumOf(2))?.quorate === false) lost.push("n2 lost quorum");
     })();
+    t.after(async () => {
+      watches = false;
+      ring.nodes[0]?.link("up");
+      await watch;
+    });
     ring.nodes[0]?.link("down");
     const noticedMs = await until("n1 has lost quorum", async () => (await quorumOf(1))?.quorate === false);
     await until("n2 goes on with the device", async () => {

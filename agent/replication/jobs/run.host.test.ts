@@ -256,9 +256,12 @@ describe("a broken run", { skip }, () => {
       const result = run({}, request({ volumes: [root, data], bytesPerSecond: 1_000_000 }));
       await until("the receive", async () => (await receivers()).length > 0);
       await lab.n2.machine.crash();
-      assert.equal((await result).outcome, "Failed");
-      failed(await run(), "StorageMissing");
-      await lab.n2.machine.recover();
+      try {
+        assert.equal((await result).outcome, "Failed");
+        failed(await run(), "StorageMissing");
+      } finally {
+        await lab.n2.machine.recover();
+      }
       succeeded(await run());
       await same(root);
       await same(data);

@@ -275,11 +275,12 @@ test("refuses to destroy a user's snapshot, before it destroys any other", {
 
 test("a volume in use is not deactivated; one that is not becomes read-only and unmounted, and back", {
   skip,
-}, async () => {
+}, async (t) => {
   const { path } = await storage.activate(root, "u1");
   const user = zfs.host.spawn("flock", [path, "sh", "-c", "echo open; cat >/dev/null"], {
     stdio: ["pipe", "pipe", "ignore"],
   });
+  t.after(() => user.stdin?.end());
   assert.ok(user.stdout);
   await once(user.stdout, "data");
   await assert.rejects(storage.deactivate(root), { reason: "Locked" });
@@ -293,10 +294,13 @@ test("a volume in use is not deactivated; one that is not becomes read-only and 
 
 test("a dead daemon is a missing storage, never a missing volume", { skip }, async () => {
   await zfs.crash();
-  await assert.rejects(storage.inspect([root]), { reason: "StorageMissing" });
-  await assert.rejects(storage.activate(root), { reason: "StorageMissing" });
-  await assert.rejects(storage.ensureVolume(root, { sizeBytes: MIB }), { reason: "StorageMissing" });
-  await zfs.recover();
+  try {
+    await assert.rejects(storage.inspect([root]), { reason: "StorageMissing" });
+    await assert.rejects(storage.activate(root), { reason: "StorageMissing" });
+    await assert.rejects(storage.ensureVolume(root, { sizeBytes: MIB }), { reason: "StorageMissing" });
+  } finally {
+    await zfs.recover();
+  }
   await storage.activate(root, "u1");
 });
 
@@ -323,7 +327,7 @@ test("a disk on a file system that became read-only keeps its guest from startin
   await assert.rejects(local.activate(root), { reason: "NotWritable" });
 });
 
-test("a volume is rolled back while its snapshot is read, once the reader is interrupted", { skip }, async () => {
+test("a volume is rolled back while its snapshot is read, once the reader is interrupted", { skip }, async (t) => {
   const [id, job] = [{ vmid: 177, volume: "root" }, "177-2"];
   await storage.ensureVolume(id, { sizeBytes: MIB, guest: "u1" });
   for (const day of ["01", "02"]) await replication().snapshot([id], `quorate-177-2-202601${day}T000000Z`, job);
@@ -332,6 +336,7 @@ test("a volume is rolled back while its snapshot is read, once the reader is int
   const reader = zfs.host.spawn("sh", ["-c", `exec 3<${path}; echo open; read line`], {
     stdio: ["pipe", "pipe", "ignore"],
   });
+  t.after(() => reader.stdin.end());
   await once(reader.stdout, "data");
   let isReader = false;
   const interruptReaders = async () => {

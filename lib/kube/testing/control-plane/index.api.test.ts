@@ -85,8 +85,11 @@ describe("a control plane", { skip }, () => {
   it("keeps its objects and address while its API server is ended and started", async () => {
     await controlPlane.kubectl(["create", "configmap", "kept"]);
     await controlPlane.stopApiServer();
-    await assert.rejects(controlPlane.kubectl(["get", "configmap", "kept"]), /refused/);
-    await controlPlane.startApiServer();
+    try {
+      await assert.rejects(controlPlane.kubectl(["get", "configmap", "kept"]), /refused/);
+    } finally {
+      await controlPlane.startApiServer();
+    }
     await controlPlane.kubectl(["get", "configmap", "kept"]);
   });
 
