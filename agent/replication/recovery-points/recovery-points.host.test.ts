@@ -226,7 +226,7 @@ describe("RecoveryPoints", { skip: whyNoControlPlane() ?? btrfsMissing() }, () =
     const replication = storage.replication ?? assert.fail();
     await write("lost");
     const [base = assert.fail()] = (await storage.inspect([root]))[0]?.versions ?? [];
-    await replication.rollBackWithRecoveryPoint(root, "100-2", base, now.wallMs);
+    await replication.rollBackWithRecoveryPoint(root, "100-2", base, now.wallMs, true);
     await pass(1);
     const { metadata, status } = await first();
     const time = "2026-12-05T00:00:00Z";
