@@ -1,4 +1,5 @@
 # Copies of web1 on the two other nodes, so that it can start there. A job is named <guest>.<target>.
+# Each is updated every minute, so a failover loses about the last minute of writes.
 apiVersion: quorate.dev/v1alpha1
 kind: ReplicationJob
 metadata:
@@ -7,7 +8,7 @@ metadata:
 spec:
   guestName: web1
   targetNodeName: n2
-  schedule: "*/1"
+  intervalSeconds: 60
 ---
 apiVersion: quorate.dev/v1alpha1
 kind: ReplicationJob
@@ -17,4 +18,4 @@ metadata:
 spec:
   guestName: web1
   targetNodeName: n3
-  schedule: "*/5"
+  intervalSeconds: 60

@@ -52,8 +52,8 @@ export async function manyGuests({ nodes, guests }: ManyGuestsOptions): Promise<
         await ready();
       }),
       await measure("edit a schedule", cluster, async () => {
-        await kubectl("patch", "replicationpolicy", "gold", "--type=merge", "-p", '{"spec":{"schedule":"*/10"}}');
-        await untilFollowed(cluster, REPLICATION_JOBS, ({ spec }) => spec.schedule === "*/10", (guests / 3) * 2);
+        await kubectl("patch", "replicationpolicy", "gold", "--type=merge", "-p", '{"spec":{"intervalSeconds":120}}');
+        await untilFollowed(cluster, REPLICATION_JOBS, ({ spec }) => spec.intervalSeconds === 120, (guests / 3) * 2);
       }),
       await measure("edit HA", cluster, async () => {
         await kubectl("patch", "hapolicy", "default", "--type=merge", "-p", '{"spec":{"maxRestarts":3}}');

@@ -365,7 +365,7 @@ describe("the page and the dashboard on a lab", { skip: whyNoLab() ?? false }, (
     await until("the new disk", async () => /disk1/.test(await installed.kubectl(attached)), BOOT_MS);
     for (const [topic, entries] of [
       ["High availability", { "Requested state": "Started" }],
-      ["Replication", { Schedule: "*/1" }],
+      ["Replication", {}],
       ["Backup schedule", { Schedule: "*/2" }],
     ]) {
       await edit(topic);

@@ -12,7 +12,7 @@ spec:
     matchExpressions:
       - { key: ha, operator: NotIn, values: ["false"] }
 ---
-# The gold tier: copies on two other nodes, in other racks if possible, every five minutes.
+# The gold tier: copies on two other nodes, in other racks if possible, every minute. A failover loses about that much.
 apiVersion: quorate.dev/v1alpha1
 kind: ReplicationPolicy
 metadata:
@@ -21,13 +21,12 @@ metadata:
 spec:
   guestSelector:
     matchLabels: { tier: gold }
-  schedule: "*/5"
-  maxDataAgeSeconds: 1800
+  intervalSeconds: 60
   targets:
     count: 2
     topologyKey: rack
 ---
-# All others, except those that need no copy: one copy, at night.
+# All others, except those that need no copy: one copy, at night. A failover can lose a day.
 apiVersion: quorate.dev/v1alpha1
 kind: ReplicationPolicy
 metadata:

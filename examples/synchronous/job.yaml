@@ -11,4 +11,4 @@ spec:
   mode: Synchronous
   onTargetFailure: Continue
   # While the job is not in sync, a failover uses the last run.
-  schedule: "*/1"
+  intervalSeconds: 60

@@ -39,4 +39,4 @@ metadata:
 spec:
   guestName: web1
   targetNodeName: n2
-  schedule: "*/1"
+  intervalSeconds: 60 # a failover loses about the last minute of writes

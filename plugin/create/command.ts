@@ -20,6 +20,7 @@ import {
   type Request,
   trunkOf,
 } from "./objects.ts";
+import { failoverLoss, INTERVAL_SECONDS } from "./timing.ts";
 
 interface Flags extends Omit<Request, "namespace" | "name" | "sshKeys" | "password">, Format, WaitFlags {
   readonly sshKey?: readonly string[];
@@ -83,12 +84,15 @@ function withCommonFlags(command: Command): Command {
     .option("--ssh-key <file>", "file with public SSH keys; can be repeated", repeated)
     .option("--ha", "put it under HA, which starts it and keeps it running")
     .option("--copies <count>", "replicate its disk to this many other nodes", countOf, 0)
-    .option("--schedule <schedule>", "when to replicate, with --copies [*/15: every 15 minutes]")
     .addOption(
-      new Option("--interval <seconds>", "or the time between runs, such as 30, 30s or 2m")
+      new Option(
+        "--interval <seconds>",
+        `time between runs, such as 30s or 2m; a failover can lose that much [${INTERVAL_SECONDS}]`,
+      )
         .argParser(secondsOf)
         .conflicts("schedule"),
     )
+    .option("--schedule <schedule>", "or when to replicate, such as */15 or 22:30")
     .option("--synchronous", "complete each write on one copy too, so that a failover loses none; with --copies")
     .option("--dry-run", "check everything, and create nothing; with -o, print the objects")
     .addOption(formatOption(["json", "yaml"]));
@@ -106,6 +110,7 @@ async function createGuest({ client, namespace }: Connection, name: string, flag
   if (!flags.dryRun) await createAll(client, objects);
   for (const { object } of objects)
     print(`${object.kind} ${object.metadata.name} ${flags.dryRun ? "would be created" : "created"}\n`);
+  if (request.copies > 0) print(`${failoverLoss(name, request)}\n`);
   if (!starts)
     print(
       `${name} stays stopped: start it with kubectl quorate start ${name} -n ${namespace}, or put it under HA (docs/how-to/ha.md).\n`,

@@ -76,6 +76,15 @@ describe("kubectl quorate create guest", { skip: whyNoControlPlane() ?? false },
     assert.deepEqual([machine?.firmware, machine?.tpm, volumes?.[0]?.storageName], ["UEFI", "Enabled", "tank"]);
   });
 
+  it("replicates each minute unless it is given a schedule, and says what a failover loses", async () => {
+    const { stdout } = await plugin("db2 --image debian-13 --copies 1 --dry-run");
+    assert.match(stdout, /^db2 is replicated every minute. If its host fails, a failover loses what it wrote since/m);
+    assert.equal(await kubectl(["get", "replicationpolicy/web1", "-o", "jsonpath={.spec.intervalSeconds}"]), "60");
+    const scheduled = await plugin("db2 --image debian-13 --copies 1 --schedule 22:30 --dry-run -o json");
+    const { schedule, intervalSeconds } = JSON.parse(scheduled.stdout).items[0].spec;
+    assert.deepEqual([schedule, intervalSeconds], ["22:30", undefined]);
+  });
+
   it("installs from ISOs with further disks and VLANs, and takes each image only for its use", async () => {
     for (const file of ["setup.iso", "drivers.iso", "root.tar.xz"])
       await put("GuestImage", file.split(".")[0], {

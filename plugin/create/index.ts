@@ -17,3 +17,4 @@ export {
   type Request,
   trunkOf,
 } from "./objects.ts";
+export { failoverLoss, INTERVAL_SECONDS } from "./timing.ts";

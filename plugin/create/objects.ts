@@ -2,6 +2,7 @@
 import { GUESTS, type GuestTemplate, HA_RESOURCES, REPLICATION_POLICIES, toYaml } from "../../crds/index.ts";
 import { type KubeObject, type ResourceType, SECRETS } from "../../lib/kube/index.ts";
 import { stopTimeoutFor } from "../shared/stop-timeout.ts";
+import { intervalOf, type Timing } from "./timing.ts";
 
 /** The label with the guest's name on all objects created for it. Its ReplicationPolicy selects by this label. */
 export const GUEST_LABEL = "quorate.dev/guest";
@@ -11,7 +12,7 @@ export function cloudInitSecretName(guest: string): string {
 }
 
 /** The user's options for a new guest, with file arguments replaced by their contents. */
-export interface Request {
+export interface Request extends Timing {
   readonly namespace: string;
   readonly name: string;
   readonly image?: string;
@@ -50,10 +51,6 @@ export interface Request {
   /** Keep the guest running without HA, by `runStrategy: Always`. */
   readonly alwaysRuns?: boolean;
   readonly copies: number;
-  readonly schedule?: string;
-  /** Seconds between replication runs, instead of `schedule`. */
-  readonly interval?: number;
-  readonly synchronous?: boolean;
 }
 
 export interface ExtraDisk {
@@ -93,7 +90,7 @@ export function manifestsOf(objects: readonly object[]): string {
  * others can be rolled back.
  */
 export function objectsOf(request: Request, storageName: string): NewObject[] {
-  const { namespace, name, password, userData, copies, schedule, interval: intervalSeconds } = request;
+  const { namespace, name, password, userData, copies, schedule } = request;
   const labels = { [GUEST_LABEL]: name };
   const make = (type: ResourceType, content: object, named = name) =>
     newObject(type, { name: named, namespace, labels }, content);
@@ -103,7 +100,7 @@ export function objectsOf(request: Request, storageName: string): NewObject[] {
     guestSelector: { matchLabels: labels },
     targets: { count: copies },
     schedule,
-    intervalSeconds,
+    intervalSeconds: intervalOf(request),
     ...mode,
   };
   const hasSecret = password !== undefined || userData !== undefined;

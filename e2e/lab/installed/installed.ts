@@ -167,7 +167,11 @@ export class Installed {
       .filter((file) => file.endsWith(".yaml"))
       .sort()
       .flatMap((file) => loadAll(readFileSync(join(ROOT, folder, file), "utf8")) as Manifest[])
-      .flatMap((object) => change(object) ?? []);
+      .flatMap((object) => change(object) ?? [])
+      // The examples' interval would override a schedule that `change` has given to a job.
+      .map((object) =>
+        object.spec?.schedule ? { ...object, spec: { ...object.spec, intervalSeconds: undefined } } : object,
+      );
     // Hosts outside of Kubernetes have no Node.
     await this.#assign(hosts);
     await this.lab.kubectl(["apply", "-f", "-"], {

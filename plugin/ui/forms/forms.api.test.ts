@@ -196,9 +196,11 @@ describe("the forms of the page in Chromium", { skip }, () => {
       form.review({ "SSH keys": "", Password: "hunter2" }),
       /"Password" and "User data" need the right/,
     );
-    assert.match(await form.review({ Password: "" }), /no login without "SSH keys", "Password" or "User data"/);
+    const review = await form.review({ Password: "" });
+    assert.match(review, /no login without "SSH keys", "Password" or "User data"/);
+    assert.match(review, /vm1 is replicated every minute. If its host fails, a failover loses/);
     const yaml = await shownYaml();
-    const flags = "vm1 --image debian-13 --cpu 2 --bridge br0 --ha --copies 1 --schedule */15 --dry-run -o yaml";
+    const flags = "vm1 --image debian-13 --cpu 2 --bridge br0 --ha --copies 1 --dry-run -o yaml";
     using plugin = startPlugin(
       { kubeconfig: controlPlane.kubeconfig, namespace },
       "create",
@@ -411,10 +413,15 @@ describe("the forms of the page in Chromium", { skip }, () => {
     await admin.delete(REPLICATION_POLICIES, { namespace, name: "others" });
     await edit("web1", "Replication");
     await save({ Copies: "2" });
-    const { guestSelector, targets } = await specOf(REPLICATION_POLICIES, "web1");
+    const { guestSelector, targets, intervalSeconds } = await specOf(REPLICATION_POLICIES, "web1");
+    assert.equal(intervalSeconds, 60);
     assert.deepEqual([guestSelector.matchLabels, targets], [(await get(GUESTS, "web1")).metadata.labels, { count: 2 }]);
     await edit("web1", "Replication");
     await assert.rejects(form.review({ Copies: "1" }), /must be at least 2/);
+    await form.fill({ Copies: "2", "Interval of further copies in seconds": "" });
+    await save({ "Schedule of further copies": "hourly" });
+    const scheduled = await specOf(REPLICATION_POLICIES, "web1");
+    assert.deepEqual([scheduled.schedule, scheduled.intervalSeconds], ["hourly", undefined]);
   });
 
   it("schedules backups and snapshots, and never shortens their retention", async () => {

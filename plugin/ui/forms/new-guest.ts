@@ -3,6 +3,8 @@ import { GUEST_TEMPLATES, GUESTS, type GuestTemplate, overriddenFields } from ".
 import {
   type CreateContext,
   check,
+  failoverLoss,
+  INTERVAL_SECONDS,
   objectsOf,
   passwordOf,
   type Request,
@@ -17,7 +19,7 @@ import { bridgeField, extraDisksField, storageField, TRUNK } from "./hardware.ts
 import { imagesFor } from "./images.ts";
 import type { Input } from "./input.ts";
 import type { Field } from "./model.ts";
-import { REPLICATION_SCHEDULES, requireJobSchedule, scheduleField } from "./timing.ts";
+import { replicationFields, requireJobSchedule } from "./timing.ts";
 
 const NAME = field("text", "name", "Name", { required: true, hint: "Lower-case letters, digits and hyphens" });
 const ADD_IMAGE = "add one under Images first";
@@ -206,12 +208,7 @@ function protectionFields({ nodes }: CreateContext): Field[] {
       flag: "copies",
       hint: "On other hosts, to which it can fail over",
     }),
-    scheduleField("schedule", "Replication schedule", "*/15", REPLICATION_SCHEDULES, { when: { copies: true } }),
-    field("number", "interval", "Interval in seconds", {
-      when: { copies: true },
-      specFields: ["intervalSeconds"],
-      hint: "From 5; replaces the schedule",
-    }),
+    ...replicationFields({ intervalSeconds: INTERVAL_SECONDS }, { when: { copies: true } }),
   ];
 }
 
@@ -244,6 +241,7 @@ async function planOf({ client, namespace }: Context, input: Input, own: Partial
   const isStartedAnyway = starts && input.text("start") === undefined;
   return {
     changes: objectsOf(request, storageName),
+    notes: request.copies > 0 ? [failoverLoss(name, request)] : [],
     warnings: [
       ...warnings,
       ...overriddenFields(request.userData ?? "", request),

@@ -8,15 +8,14 @@ import {
   type ReplicationJob,
   type ReplicationPolicy,
 } from "../../../crds/index.ts";
-import { type CreateContext, checkCopies, readCreateContext } from "../../create/index.ts";
+import { type CreateContext, checkCopies, INTERVAL_SECONDS, readCreateContext } from "../../create/index.ts";
 import { usageError } from "../../shared/failures.ts";
 import { counted } from "../views/scene.ts";
 import { type Change, edited } from "./changes.ts";
 import { field, type GuestForm, guestOf, heading, list } from "./form.ts";
 import type { Input } from "./input.ts";
-import type { Field } from "./model.ts";
 import { isOwn, ownChanges, ownPolicy, policyOf } from "./own-policy.ts";
-import { REPLICATION_SCHEDULES, requireJobSchedule, scheduleField } from "./timing.ts";
+import { replicationFields, requireJobSchedule } from "./timing.ts";
 
 type Timing = Partial<Pick<ReplicationJob["spec"], "schedule" | "intervalSeconds" | "timeZone">>;
 
@@ -65,10 +64,13 @@ export const replication: GuestForm = {
           flag: "copies",
           hint: manual.length > 0 ? "Including those of the jobs below" : undefined,
         }),
-        ...timingFields("", policy?.spec ?? {}, manual.length > 0 ? "Schedule of further copies" : "Schedule"),
+        ...replicationFields(policy?.spec ?? { intervalSeconds: INTERVAL_SECONDS }, {
+          suffix: "/",
+          of: manual.length > 0 ? " of further copies" : "",
+        }),
         ...separate.flatMap(({ metadata, spec }) => [
           heading(`Job ${metadata.name}`),
-          ...timingFields(metadata.name, spec),
+          ...replicationFields(spec, { suffix: `/${metadata.name}` }),
         ]),
       ],
       async plan(input) {
@@ -121,20 +123,11 @@ function hasOwnTiming(job: ReplicationJob, policy: ReplicationPolicy | undefined
   return isManual(job) || (policy !== undefined && timingIn(job.spec) !== timingIn(policy.spec));
 }
 
-/** The form fields for a replication schedule. @param job the ReplicationJob's name, or "" for the ReplicationPolicy */
-function timingFields(job: string, { schedule = "*/15", intervalSeconds }: Timing, label = "Schedule"): Field[] {
-  return [
-    scheduleField(`schedule/${job}`, label, schedule, REPLICATION_SCHEDULES),
-    field("number", `interval/${job}`, "Interval in seconds", {
-      value: intervalSeconds?.toString(),
-      hint: "From 5; replaces the schedule",
-    }),
-  ];
-}
-
+/** The interval or schedule that the user has entered. @param job the ReplicationJob's name, or "" for the policy */
 function timingOf(input: Input, job: string, before: ReplicationJob | ReplicationPolicy | undefined): object {
-  const timing = { schedule: input.given(`schedule/${job}`), intervalSeconds: input.count(`interval/${job}`) };
-  requireJobSchedule(timing.schedule, before?.spec.timeZone ?? "UTC");
+  const schedule = input.text(`schedule/${job}`);
+  const timing = { ...(schedule !== undefined && { schedule }), intervalSeconds: input.count(`interval/${job}`) };
+  if (schedule !== undefined) requireJobSchedule(schedule, before?.spec.timeZone ?? "UTC");
   if (before === undefined) return timing;
   const { kind, metadata, spec } = before;
   // Refuse a schedule change if `spec.retention` keeps a number of replication snapshots. With more frequent runs, that

@@ -7,9 +7,9 @@ import type { Field } from "./model.ts";
 
 type Examples = readonly (readonly [schedule: string, meaning: string])[];
 
-export const REPLICATION_SCHEDULES: Examples = [
+const REPLICATION_SCHEDULES: Examples = [
   ["*/15", "every 15 minutes"],
-  ["*/1", "every minute"],
+  ["22:30", "every night"],
   ["hourly", "every hour"],
 ];
 
@@ -33,6 +33,24 @@ export function scheduleField(
     .map(([text, meaning]) => `${text} (${meaning})`)
     .join(" or ")}`;
   return field("text", name, label, { required: true, value, hint, choices: choicesOf(examples), ...more });
+}
+
+/** The fields for when to replicate. An interval overrides the schedule, which therefore shows only without one. */
+export function replicationFields(
+  { schedule = "*/15", intervalSeconds }: { schedule?: string; intervalSeconds?: number | undefined },
+  { suffix = "", of = "", when = {} }: { suffix?: string; of?: string; when?: Field["when"] },
+): Field[] {
+  return [
+    field("number", `interval${suffix}`, `Interval${of} in seconds`, {
+      when,
+      value: intervalSeconds?.toString(),
+      specFields: ["intervalSeconds"],
+      hint: "A failover can lose that much. From 5; empty for a schedule",
+    }),
+    scheduleField(`schedule${suffix}`, `Schedule${of}`, schedule, REPLICATION_SCHEDULES, {
+      when: { [`interval${suffix}`]: "" },
+    }),
+  ];
 }
 
 export function timeZoneField(value = "UTC"): Field {
