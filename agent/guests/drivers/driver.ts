@@ -189,6 +189,8 @@ export interface QuiesceResult {
   /** `Frozen`: the guest's file systems were frozen, so are clean. `Crash`: its disks are as after a power cut. */
   readonly consistency: "Frozen" | "Crash" | "Stopped";
   readonly note?: string;
+  /** The freeze of the guest's file systems failed or timed out, and may still block its writes. */
+  readonly isFreezeUnfinished?: true;
 }
 
 /** Resumes a guest that was quiesced for a snapshot. Errors: `NotResumed`, `SnapshotsTooSlow`. */
@@ -201,8 +203,9 @@ export interface Quiescer<Spec> {
    * for one guest are serialized. Does nothing for a stopped guest.
    * @param level `Freeze` is best effort. With `Pause`, `hold` or the returned function throws unless writes were
    * blocked the whole time.
+   * @param how `Unfrozen` pauses a machine without asking its guest agent to freeze the file systems first
    */
-  hold(guest: GuestDefinition<Spec>, level: "Freeze" | "Pause"): Promise<ReleaseHold>;
+  hold(guest: GuestDefinition<Spec>, level: "Freeze" | "Pause", how?: "Unfrozen"): Promise<ReleaseHold>;
   /** Resumes the guest if a snapshot left it paused or frozen. Returns whether it did. */
   resumeForgotten(guest: GuestKey): Promise<boolean>;
 }

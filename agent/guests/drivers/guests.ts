@@ -101,14 +101,14 @@ export class Guests {
   }
 
   /** Blocks a guest's writes for a snapshot. @throws QuorateError CannotPause if its driver cannot do a `Pause` */
-  async quiesce(guest: GuestDefinition, level: "Freeze" | "Pause"): Promise<ReleaseHold> {
+  async quiesce(guest: GuestDefinition, level: "Freeze" | "Pause", how?: "Unfrozen"): Promise<ReleaseHold> {
     const { quiesce } = this.#driver(guest);
     // A Guest that was recreated with another driver may still run under the old one, so look for that process. If the
     // lookup fails because the host cannot be queried, `quiesce.hold` below reports the error.
     const earlier = await this.#earlier(guest).catch(() => undefined);
     if (earlier !== undefined && level === "Pause") throw stillRuns(earlier);
     if (earlier !== undefined) return async () => ({ consistency: "Crash" }) as const;
-    if (quiesce !== undefined) return quiesce.hold(guest, level);
+    if (quiesce !== undefined) return quiesce.hold(guest, level, how);
     const [status] = await this.states([guest]);
     if (status?.state === "Stopped") return async () => ({ consistency: "Stopped" }) as const;
     if (level === "Freeze") return async () => ({ consistency: "Crash" }) as const;

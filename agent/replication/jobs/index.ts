@@ -4,6 +4,7 @@
  * that only the target has becomes a recovery point, or the run fails.
  */
 export { forward } from "./forward.ts";
+export { FreezeBudget } from "./freeze-budget.ts";
 export { gridSpanMs, keptUntilNow } from "./grid.ts";
 export { forgetHandover, type HandoverRecord, readHandover, recoverHandover } from "./handover-disks.ts";
 export { FREEZES_FROM_SECONDS, retentionOf } from "./job-executor.ts";

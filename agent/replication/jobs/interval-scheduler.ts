@@ -75,14 +75,15 @@ export class IntervalScheduler {
   }
 
   /**
-   * Records the start of a replication run. In the result, `isQuiet` means that a success need not be written to the
-   * job's status. `survey` checks the disks of several idle jobs for writes in one query.
+   * Records the start of a replication run. In the result, `isRoutine` means that only the interval caused it, and
+   * `isQuiet` that a success need not be written to the job's status. `survey` checks the disks of several idle jobs
+   * for writes in one query.
    */
   begins(
     { metadata, spec }: ReplicationJob,
     guest: Guest,
     isAwaited: boolean,
-  ): { isQuiet: boolean; survey: ChangeCheck | undefined } {
+  ): { isRoutine: boolean; isQuiet: boolean; survey: ChangeCheck | undefined } {
     const now = this.#clock.elapsedMs();
     const last = this.#last.get(metadata.uid);
     const after = lastChange(guest);
@@ -93,7 +94,8 @@ export class IntervalScheduler {
       last?.hasFailed === false &&
       last.after === after &&
       !hasNewVolume(guest, last);
-    const isQuiet = isRoutine && now - last.shownAt < SHOWN_EVERY_SECONDS * 1000;
+    // A job with an interval of a minute reports each run, including one that starts early.
+    const isQuiet = isRoutine && now - last.shownAt < SHOWN_EVERY_SECONDS * 1000 - EARLY_MS;
     const shownAt = isQuiet ? last.shownAt : now;
     const round = isRoutine && last.idle !== undefined ? this.#round(spec.intervalSeconds ?? 0) : undefined;
     this.#last.set(metadata.uid, {
@@ -104,7 +106,7 @@ export class IntervalScheduler {
       idle: last?.idle,
       volumes: disksOf(guest),
     });
-    return { isQuiet, survey: round?.survey };
+    return { isRoutine, isQuiet, survey: round?.survey };
   }
 
   /** Notes a successful replication run. @param unchanged the job's volumes, if there was nothing to send */

@@ -6,6 +6,7 @@ import { RecentMap } from "../../../lib/recent-map.ts";
 import { patchStatus, writeStatus } from "../../runtime/index.ts";
 import type { Retention } from "./cleanup-plan.ts";
 import type { FirstCopies, Sender } from "./first-copies.ts";
+import { FreezeBudget } from "./freeze-budget.ts";
 import type { IntervalScheduler } from "./interval-scheduler.ts";
 import {
   type AgentJobStatus,
@@ -73,6 +74,7 @@ export class JobExecutor {
   readonly #options: JobExecutorOptions;
   readonly #intervals: IntervalScheduler;
   readonly #firstCopies: FirstCopies;
+  readonly #freezes: FreezeBudget;
   /**
    * Each job's last finished replication run, by job uid. The job does not start again until the watch cache shows that
    * run or a backoff has passed, because its stale status could make it appear due.
@@ -83,6 +85,7 @@ export class JobExecutor {
     this.#options = options;
     this.#intervals = intervals;
     this.#firstCopies = firstCopies;
+    this.#freezes = new FreezeBudget(options.clock);
   }
 
   /** Whether the cached job's status predates its last replication run, so that it could wrongly look due. */
@@ -105,7 +108,11 @@ export class JobExecutor {
     // Whether to write the job's status before sending data. That acknowledges a user's request for a run. It also
     // records the job's first attempt, without which deleting the job would not remove its copies.
     const isAnnounced = base.observedRunNow !== job.status?.observedRunNow || job.status?.lastAttemptTime === undefined;
-    const { isQuiet, survey } = this.#intervals.begins(job, guest, isAnnounced || isAwaited || base !== begun);
+    const { isRoutine, isQuiet, survey } = this.#intervals.begins(
+      job,
+      guest,
+      isAnnounced || isAwaited || base !== begun,
+    );
     if (isAnnounced) await this.write(job, base);
     // Drop the volumes that this run omits from `status.copies`. A failed status write must not prevent the run.
     else if (base !== begun && !mode.isFinalSync) await this.write(job, base).catch(() => undefined);
@@ -122,6 +129,7 @@ export class JobExecutor {
         request,
         {
           ...parts,
+          ...(isRoutine && { quiesce: this.#freezes.limit(guest.metadata.name, parts.quiesce) }),
           clock,
           survey,
           record: async (success, lines) => {

@@ -267,6 +267,26 @@ describe("a job with an interval", () => {
     assert.deepEqual([sent, lab.written.length], [24, 2]);
   });
 
+  test("of a minute reports each run, also if the ticks come a little early", async () => {
+    lab.job = { ...lab.job, spec: { ...lab.job.spec, intervalSeconds: 60 } };
+    for (let run = 0; run < 4; run++) {
+      await lab.clock.advance(59_700);
+      await lab.tick();
+    }
+    assert.deepEqual([sent, lab.written.length], [4, 4]);
+  });
+
+  test("spares a guest that was slow to freeze, unless a user asks for the run", async (t) => {
+    lab.job = { ...lab.job, spec: { ...lab.job.spec, intervalSeconds: 60 } };
+    const quiesce = t.mock.fn(async () => () => lab.clock.advance(5_000));
+    const parts = lab.parts("n2");
+    t.mock.method(lab, "parts", () => ({ ...parts, quiesce }));
+    await pass(200);
+    assert.deepEqual([sent, quiesce.mock.callCount()], [3, 1]);
+    await lab.run();
+    assert.equal(quiesce.mock.callCount(), 2);
+  });
+
   test("reports a failure and the next success immediately", async () => {
     lab.fails = new QuorateError("NoSpace", "full");
     await pass(64);

@@ -306,7 +306,8 @@ export class NodeReplication {
     const { clock, drivers, locks, namespace } = this.#options;
     const { name } = guest.metadata;
     if (clock.elapsedMs() >= (this.#sparedUntil.get(name) ?? 0)) this.#sparedUntil.delete(name);
-    const pause = (level: QuiesceLevel) => drivers.quiesce(guestDefinition(guest, namespace), level);
+    const pause = (level: QuiesceLevel, how?: "Unfrozen") =>
+      drivers.quiesce(guestDefinition(guest, namespace), level, how);
     const hasArrived = this.#sparedUntil.has(name) && guest.status?.state !== "Stopped";
     const isSpared = isLive || hasArrived || locks.isHeld(name, "MigrationMemory");
     return isSpared ? withoutPause(() => drivers.live.holdWrites({ namespace, name }), pause) : pause;

@@ -53,9 +53,9 @@ export interface ReplicationParts {
   readonly target: Omit<ReplicationTarget, "remove">;
   /**
    * Quiesces a running guest and returns a function that resumes it. That function is always called, even if the
-   * snapshot fails.
+   * snapshot fails. With `Unfrozen`, a pause does not freeze a machine's file systems first.
    */
-  readonly quiesce: (level: QuiesceLevel) => Promise<ReleaseHold>;
+  readonly quiesce: (level: QuiesceLevel, how?: "Unfrozen") => Promise<ReleaseHold>;
   /** The uids that the guest's disks may carry. If absent, any is accepted. */
   readonly uids?: readonly (string | undefined)[];
   /** Whether the guest has no process here, and is not being started. If absent, the guest is assumed to run. */

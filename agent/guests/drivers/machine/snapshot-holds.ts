@@ -19,6 +19,7 @@ interface Hold {
   atRest?: "Stopped" | "Paused" | undefined;
   frozen: boolean;
   paused: boolean;
+  failure?: Pick<QuiesceResult, "isFreezeUnfinished">;
   /** Remarks for the log of the operation that takes the snapshots. */
   readonly notes: string[];
 }
@@ -43,12 +44,12 @@ export class SnapshotHolds implements Quiescer<MachineSpec> {
     this.#freezes = new Freezes(options.host, options.clock, connectAgent);
   }
 
-  async hold(guest: Machine, level: "Freeze" | "Pause"): Promise<ReleaseHold> {
+  async hold(guest: Machine, level: "Freeze" | "Pause", how?: "Unfrozen"): Promise<ReleaseHold> {
     const unlock = await this.#mutex.take(guestId(guest));
     const hold: Hold = { frozen: false, paused: false, notes: [] };
     const release = () => this.#release(guest, hold).finally(unlock);
     try {
-      await this.#begin(guest, level, hold);
+      await this.#begin(guest, level, hold, how);
     } catch (error) {
       await release().catch(() => {});
       if (level === "Pause") throw error;
@@ -60,6 +61,7 @@ export class SnapshotHolds implements Quiescer<MachineSpec> {
       return async (): Promise<QuiesceResult> => ({
         consistency: "Crash",
         note: ["the guest kept running", ...hold.notes].join("; "),
+        ...hold.failure,
       });
     }
     const { sinceMs } = hold;
@@ -106,9 +108,9 @@ export class SnapshotHolds implements Quiescer<MachineSpec> {
       const { early, afterMs } = await ended;
       if (early && level === "Pause") throw tooSlow(guest, afterMs, neededMs, nextMs);
       if (early) hold.notes.push("it resumed before the snapshot was done, which is like a disk after a power cut");
-      const how = [...(hold.frozen ? ["frozen"] : []), ...(hold.paused ? ["paused"] : [])].join(" and ");
-      const note = [`the guest was ${how} for ${afterMs} ms`, ...hold.notes].join("; ");
-      return { consistency: hold.frozen && !early ? "Frozen" : "Crash", note };
+      const held = [...(hold.frozen ? ["frozen"] : []), ...(hold.paused ? ["paused"] : [])].join(" and ");
+      const note = [`the guest was ${held} for ${afterMs} ms`, ...hold.notes].join("; ");
+      return { consistency: hold.frozen && !early ? "Frozen" : "Crash", note, ...hold.failure };
     };
   }
 
@@ -189,7 +191,7 @@ export class SnapshotHolds implements Quiescer<MachineSpec> {
     await this.#freezes.forget(key);
   }
 
-  async #begin(guest: Machine, level: "Freeze" | "Pause", hold: Hold): Promise<void> {
+  async #begin(guest: Machine, level: "Freeze" | "Pause", hold: Hold, how?: "Unfrozen"): Promise<void> {
     hold.atRest = await this.#pauses.atRest(guest);
     if (hold.atRest !== undefined) return;
     if (await this.#isMigrating(guest))
@@ -197,11 +199,12 @@ export class SnapshotHolds implements Quiescer<MachineSpec> {
     const begins = () => {
       hold.sinceMs ??= this.#clock.elapsedMs();
     };
-    if (guest.spec.agent === "Enabled" && guest.spec.freeze !== "Disabled") {
+    if (guest.spec.agent === "Enabled" && guest.spec.freeze !== "Disabled" && how !== "Unfrozen") {
       try {
         await this.#freezes.freeze(guest, freezeTimeoutMs(guest), begins);
         hold.frozen = true;
       } catch (error) {
+        if (hold.sinceMs !== undefined) hold.failure = { isFreezeUnfinished: true };
         hold.notes.push(`not frozen: ${classify(error).message}`);
       }
     }

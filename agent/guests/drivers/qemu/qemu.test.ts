@@ -252,6 +252,21 @@ describe("a guest agent", () => {
     assert.deepEqual(qemu.heard, ["stop", "cont"]);
   });
 
+  test("is not asked for an unfrozen pause", async () => {
+    await (await guests.quiesce(guest, "Pause", "Unfrozen"))();
+    assert.deepEqual(qemu.heard, ["stop", "cont"]);
+  });
+
+  test("may still block writes after a freeze that timed out", async () => {
+    answers.freeze = "";
+    const holding = guests.quiesce(guest, "Freeze");
+    await until("it is asked", () => qemu.heard.includes("freeze"));
+    await clock.advance(1_000);
+    assert.equal((await (await holding)()).isFreezeUnfinished, true);
+    await until("the thaw", () => qemu.heard.includes("thaw"));
+    await clock.advance(15_000);
+  });
+
   test("thaws after a second of a slow atomic snapshot, which never gets more time", async () => {
     for (let i = 0; i < 2; i++) {
       const release = await guests.quiesce(guest, "Freeze");
