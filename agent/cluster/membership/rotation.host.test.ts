@@ -40,6 +40,11 @@ describe("the key of three real corosyncs is rotated", { skip: ringUnavailable()
       const answers = await Promise.all(nodes.map(ask));
       return answers.every((quorum) => quorum.state === "Running" && quorum.quorate && quorum.members.length === count);
     });
+  const untilAlone = (node: RingNode) =>
+    until(`n${node.id} runs alone`, async () => {
+      const quorum = await ask(node);
+      return quorum.state === "Running" && !quorum.quorate;
+    });
 
   /** What the agent of the node does each second. */
   async function follow(node: RingNode, authkey: Buffer, wanted: Partial<WantedKey>): Promise<void> {
@@ -85,14 +90,25 @@ describe("the key of three real corosyncs is rotated", { skip: ringUnavailable()
     return others;
   }
 
-  /** The two steps of `controllers/membership/rollout-key.ts`. */
-  async function rotate(nodes: readonly RingNode[], between: () => Promise<unknown> = async () => {}): Promise<void> {
+  /**
+   * The two steps of `controllers/membership/rollout-key.ts`.
+   * @param restarted its corosync restarts between the steps, so it runs alone with the new key
+   */
+  async function rotate(nodes: readonly RingNode[], restarted?: RingNode): Promise<void> {
     const next = randomBytes(256);
     revision += 1;
     for (const node of nodes) await follow(node, next, { replaces: fingerprintOf(key) });
-    await between();
+    const members = nodes.filter((node) => node !== restarted);
     version += 1;
-    await Promise.all(nodes.map((node) => follow(node, next, { configVersion: version })));
+    if (restarted !== undefined) {
+      await restarted.kill();
+      restarted.start();
+      await untilMembers(members.length, members);
+      await untilAlone(restarted);
+      // It goes first, because a corosync exits if the first ring that it joins has a newer config_version.
+      await follow(restarted, next, { configVersion: version });
+    }
+    await Promise.all(members.map((node) => follow(node, next, { configVersion: version })));
     key = next;
   }
 
@@ -108,13 +124,7 @@ describe("the key of three real corosyncs is rotated", { skip: ringUnavailable()
   });
 
   test("a corosync that starts between the two steps is back with the second", async () => {
-    const [n1, n2, n3] = ring.nodes;
-    assert.ok(n1 && n2 && n3);
-    await rotate(ring.nodes, async () => {
-      await n3.kill();
-      n3.start();
-      await untilMembers(2, [n1, n2]);
-    });
+    await rotate(ring.nodes, ring.nodes[2]);
     await untilMembers(3);
   });
 
@@ -125,10 +135,7 @@ describe("the key of three real corosyncs is rotated", { skip: ringUnavailable()
     await untilMembers(2, [n1, n2]);
     await rotate([n1, n2]);
     n3.start();
-    await until("n3 runs alone", async () => {
-      const quorum = await ask(n3);
-      return quorum.state === "Running" && !quorum.quorate;
-    });
+    await untilAlone(n3);
     await follow(n3, key, { configVersion: version });
     await untilMembers(3);
   });

@@ -93,9 +93,12 @@ export async function until(
   return systemClock.elapsedMs() - started;
 }
 
-/** Retries as the agent does, because corosync refuses a reload while the members of a new ring synchronize. */
+/**
+ * Retries as the agent does. Corosync refuses a reload while the members of a new ring synchronize, and a busy machine
+ * can miss the agent's timeout for reading corosync's map.
+ */
 export function applyWhenSettled(host: Host, wanted: WantedConfig): Promise<AppliedConfig> {
-  return retryWhile(/CS_ERR_TRY_AGAIN/, () => applyConfig(host, wanted));
+  return retryWhile(/CS_ERR_TRY_AGAIN|corosync-cmapctl: no answer/, () => applyConfig(host, wanted));
 }
 
 async function makeNode(
