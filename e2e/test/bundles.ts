@@ -5,7 +5,9 @@ import { ROOT } from "./files.ts";
 import { tierOf } from "./tiers.ts";
 
 /** The simulator's tests take longest, so they form several bundles that can use both cores. */
-const FOLDERS = ["agent", "controllers", "simulator/sites", "simulator/sync", "simulator/disks", "simulator"];
+const SIMULATOR = ["simulator/sites", "simulator/sync", "simulator/disks", "simulator"];
+/** The bundled files of a folder must belong to one group, because the groups write their bundles to the same place. */
+const FOLDERS = ["agent", "controllers", "crds", "lib/kube", "plugin", ...SIMULATOR];
 const SEPARATE_PROGRAMS = /^(agent\/keeper|controllers\/relay)\//;
 const BUNDLES = "build/tests/bundles";
 /** Hooks outside a suite would apply to every file of a bundle. The rest is state of the process. */
