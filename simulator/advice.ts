@@ -15,6 +15,7 @@ import { change, create, remove } from "./administration.ts";
 import { declaredObjects, NAMESPACE } from "./cluster-objects.ts";
 import type { Health } from "./disks/health.ts";
 import { nodesByAffinity } from "./eligible-nodes.ts";
+import { mishap } from "./mishaps.ts";
 import type { Stage } from "./stage.ts";
 
 /** How long the administrator waits for a host to return after an etcd restore. */
@@ -47,11 +48,17 @@ export function removeRevivedVolumes(world: Stage): void {
 
 /** Follows the advice that can wait until the faults are repaired. */
 export function followAdvice(world: Stage): void {
+  adoptCluster(world);
   applyErasedNodes(world);
   applyErasedGroups(world);
   removeHostlessNodes(world);
   correctInitialNodes(world);
   adoptWithoutHostless(world);
+}
+
+function adoptCluster(world: Stage): void {
+  const [cluster] = world.api.all(CLUSTERS);
+  if (findCondition(cluster, "Adopted")?.reason === "NotAdopted") mishap({ op: "cluster.adopt" }, world);
 }
 
 function advises({ api }: Stage, node: string, remedy: string): boolean {

@@ -59,8 +59,6 @@ export class Corosync {
   readonly vacant = new Set<string>();
   /** By host: the last configuration version that it loaded, even if it is off. */
   readonly versions = new Map<string, number>();
-  /** By configuration version: its vote total. */
-  readonly #totals = new Map<number, number>();
   #rings = 0;
   #isDisturbing = false;
 
@@ -101,7 +99,6 @@ export class Corosync {
     daemon.loaded = loaded;
     if (loaded !== undefined) {
       this.versions.set(host, loaded.version);
-      this.#totals.set(loaded.version, totalVotes(loaded));
     }
     this.settle();
     if (loaded !== undefined && daemon.membership !== NONE) this.#form(host);
@@ -168,20 +165,11 @@ export class Corosync {
   }
 
   /** Whether the hosts in `witnesses` have a majority, counting the QDevice if it votes for their partition, `ring`. */
-  isMajority(witnesses: readonly string[], ring: readonly string[], leastTotal = 0): boolean {
+  isMajority(witnesses: readonly string[], ring: readonly string[]): boolean {
     const loaded = this.#daemons.get(ring[0] ?? "")?.loaded;
     if (loaded === undefined) return false;
     const device = witnesses.length > 0 && this.#qdeviceFavours(ring) ? (loaded.config.qdevice?.votes ?? 0) : 0;
-    return (votesOf(loaded, witnesses) + device) * 2 > Math.max(totalVotes(loaded), leastTotal);
-  }
-
-  /** Whether a host has missed the configuration of the majority `ring`, which is no majority of an earlier total. */
-  lacksFormerMajority(ring: readonly string[]): boolean {
-    const { version = 0, config } = this.loaded(ring[0] ?? "") ?? {};
-    const oldest = Math.min(...(config?.nodes ?? []).map(({ name }) => this.versions.get(name) ?? version));
-    // The host may have been lost before it reported the last version that it loaded.
-    const totals = [...this.#totals].flatMap(([each, total]) => (each >= oldest - 1 ? total : []));
-    return oldest < version && this.isMajority(ring, ring) && !this.isMajority(ring, ring, Math.max(...totals));
+    return (votesOf(loaded, witnesses) + device) * 2 > totalVotes(loaded);
   }
 
   #daemon(host: string): Daemon {

@@ -27,23 +27,3 @@ export function nodesByAffinity(guest: string, world: Ruled): SimulatedNode[] {
   const preference = rulesOf(world).preference.get(guest);
   return [...world.nodes.values()].filter(({ name }) => preference?.strict !== true || name in preference.nodes);
 }
-
-/**
- * The hosts on which HARules and HAGroups allow the guest, with every other guest left where it is.
- * @param onlyStarted ignore guests that should not run
- */
-function allowedNodes(guest: string, world: Ruled, onlyStarted = false): SimulatedNode[] {
-  const resources = new Map(world.api.all(HA_RESOURCES).map((resource) => [resource.metadata.name, resource]));
-  const partners = (rulesOf(world).apart.get(guest) ?? [])
-    .map((partner) => resources.get(partner))
-    .filter((partner) => !onlyStarted || partner?.spec.state === "Started")
-    .map((partner) => partner?.status);
-  return nodesByAffinity(guest, world).filter(
-    ({ name }) => !partners.some((status) => status?.nodeName === name || status?.targetNodeName === name),
-  );
-}
-
-/** The `allowedNodes` that have power. */
-export function eligibleNodes(...args: Parameters<typeof allowedNodes>): SimulatedNode[] {
-  return allowedNodes(...args).filter(({ power }) => power);
-}

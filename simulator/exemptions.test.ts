@@ -59,19 +59,7 @@ test("an edit of the votes does not excuse a late fence", async () => {
   assert.deepEqual([kind, because], ["late-fence", undefined]);
 });
 
-test("a fence that waits for a broken device is counted under its exemption", async () => {
-  const steps = {
-    10: [{ op: "fence.device", node: "n1", works: false, only: true }],
-    12: [{ op: "node.power", node: "n1", on: false }],
-  };
-  const late = (await play({}, steps, 65)).filter(({ kind }) => kind === "late-fence");
-  assert.deepEqual(
-    late.map(({ because }) => because),
-    [EXEMPTIONS["device-required"].because],
-  );
-});
-
-test("a guest is exempt as unguarded only until it has run under an armed watchdog", async () => {
+test("a guest counts as guarded only once it has run under an armed watchdog", async () => {
   const setup = { nodes, services: { s100: { node: "n1" } } };
   const steps = [[{ op: "disarm", mode: "freeze" }]];
   const world = await World.make(parseScenario({ setup, steps, step_times: [45], end_time: 50 }));
@@ -80,21 +68,6 @@ test("a guest is exempt as unguarded only until it has run under an armed watchd
     world.time.at(at, () => guarded.push(world.dataRules.health.guards.has("s100")));
   await world.run();
   assert.deepEqual(guarded, [false, true, false]);
-});
-
-test("a guest stays unguarded after a disarm if its host's watchdog has failed to fire", async () => {
-  const network = (up) => ({ op: "node.network", node: "n1", up });
-  const steps = {
-    10: [{ op: "watchdog.break", node: "n1" }, network(false)],
-    12: [{ op: "disarm", mode: "freeze" }],
-    60: [{ op: "arm" }, network(true)],
-    100: [{ op: "node.power", node: "n1", on: false }],
-  };
-  const late = (await play({}, steps, 125)).filter(({ kind, t }) => kind === "late-fence" && t > 100);
-  assert.deepEqual(
-    late.map(({ because }) => because),
-    [EXEMPTIONS.unguarded.because],
-  );
 });
 
 test("a hidden loss is found although the controllers had just restarted", async () => {
@@ -106,20 +79,6 @@ test("a hidden loss is found although the controllers had just restarted", async
   };
   const events = await play({ volumes: 1, jobs: { n2: { schedule: "daily" } } }, steps, 120, "copy-seems-newer");
   assert.equal(events.find((event) => event.class === "violation")?.kind, "data.loss-not-shown");
-});
-
-test("a slow link excuses a missed final sync only if that has used up its time", async () => {
-  const reason = async (seconds: number, defect?: string) => {
-    const steps = {
-      19: [{ op: "transfer.link", node: "n2", seconds }],
-      20: [{ op: "node.shutdown", node: "n1" }],
-    };
-    const guest = { volumes: 1, writes_every: 1, jobs: { n2: { schedule: "daily" } } };
-    const events = await play(guest, steps, defect ? 30 : 90, defect);
-    return events.find(({ kind }) => kind === "data.not-sent").because;
-  };
-  assert.equal(await reason(100), EXEMPTIONS["link-too-slow"].because);
-  assert.equal(await reason(4, "no-last-difference"), undefined);
 });
 
 test("an early step runs right after the failover on its episode's host, and advances later steps", async () => {

@@ -4,7 +4,7 @@ import type { MemoryApi } from "./api/memory-api.ts";
 import { NAMESPACE } from "./cluster-objects.ts";
 import type { SimulatedNode } from "./host/node.ts";
 
-export function showsFailedReset(api: MemoryApi, name: string): boolean {
+function showsFailedReset(api: MemoryApi, name: string): boolean {
   const node = api.peek(CLUSTER_NODES, { namespace: NAMESPACE, name });
   return findCondition(node, "WatchdogArmed")?.reason === "WatchdogDidNotFire";
 }

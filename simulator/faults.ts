@@ -3,6 +3,8 @@
 import { QuorateError } from "../lib/errors.ts";
 import { administer } from "./administration.ts";
 import { followAdvice } from "./advice.ts";
+import { hasFailedReset } from "./failed-reset.ts";
+import type { SimulatedNode } from "./host/node.ts";
 import type { Op } from "./scenario.ts";
 import type { Stage } from "./stage.ts";
 
@@ -124,30 +126,45 @@ const FAULTS: Readonly<Record<string, Fault>> = {
       pod.link.mend();
       pod.start();
     }
-    for (const host of world.nodes.values()) {
-      host.link.mend();
-      host.device.isBroken = false;
-      host.device.isGone = false;
-      world.fenceDevices.working.add(host.name);
-      host.thaw();
-      host.keeper.setFrozen(false);
-      host.keeper.isBroken = false;
-      if (host.power) host.keeper.start();
-      host.setAgentFrozen(false);
-      if (host.goesDown) host.powerOff();
-      world.powerOn(host.name);
-      host.startAgent();
-      if (host.isInMaintenance(world.api)) administer({ op: "maintenance", node: host.name, enable: false }, world);
-    }
+    for (const host of world.nodes.values()) mend(host, world);
     administer({ op: "arm" }, world);
     administer({ op: "quorum.override" }, world);
     for (const service of world.lockedServices()) administer({ op: "service.unlock", service }, world);
     followAdvice(world);
   },
+  /** Brings one host back, with its links and pools. A host that has outlived its watchdog is rebooted. */
+  "host.repair": (op, world) => {
+    const { disks, network } = world;
+    const host = world.host(node(op));
+    network.setHost(host.name, true);
+    for (const other of world.names) network.setPair(host.name, other, true);
+    disks.setPool(host.name, "Available");
+    disks.transfers.cut.delete(host.name);
+    disks.transfers.slow.delete(host.name);
+    const needsReboot = host.power && hasFailedReset(world.api, host);
+    mend(host, world);
+    if (needsReboot) host.shutDown("reboot");
+  },
   "coordinator.stop": (_op, world) => world.crashLeader({ afterMs: 5000, withStandby: false }),
   "coordinator.start": () => undefined,
   "skip-round": () => undefined,
 };
+
+function mend(host: SimulatedNode, world: Stage): void {
+  host.link.mend();
+  host.device.isBroken = false;
+  host.device.isGone = false;
+  world.fenceDevices.working.add(host.name);
+  host.thaw();
+  host.keeper.setFrozen(false);
+  host.keeper.isBroken = false;
+  if (host.power) host.keeper.start();
+  host.setAgentFrozen(false);
+  if (host.goesDown) host.powerOff();
+  world.powerOn(host.name);
+  host.startAgent();
+  if (host.isInMaintenance(world.api)) administer({ op: "maintenance", node: host.name, enable: false }, world);
+}
 
 /** Injects a fault into hosts, processes or the network. @throws QuorateError UnknownOperation */
 export function befall(op: Op, world: Stage): void {

@@ -18,7 +18,6 @@ export class Guests {
   readonly #failedMoves = new Map<string, number>();
   readonly #hung = new Set<string>();
   readonly #panicked = new Set<string>();
-  readonly #unstopped = new Set<string>();
   /** The unresponsive guest processes, as `guest@node`. */
   readonly #hanging = new Set<string>();
   /** By `guest@node`: when the guest last stopped running there. */
@@ -180,15 +179,10 @@ export class Guests {
     if (!this.runsOn(id, node)) return true;
     if (this.#model(id).cannot_stop) {
       this.failing.add(id);
-      this.#unstopped.add(`${id}@${node}`);
       return false;
     }
     this.setRunning(id, node, false);
     return true;
-  }
-
-  hasFailedToStop(id: string, node: string): boolean {
-    return this.#unstopped.has(`${id}@${node}`) && this.failing.has(id);
   }
 
   /** Counts an attempt to migrate the guest off the node. @returns false if the scenario makes it fail */

@@ -5,6 +5,7 @@
  * - guest.runs-twice: a guest runs on two hosts, neither of which is frozen.
  * - guest.started-without-lease: a guest started on a node whose agent does not hold its Lease.
  * - guest.not-running: a guest that should run is not up on its node at the scenario's deadline (`settled_at`).
+ * - guest.no-remedy: a guest that waits shows no remedy, or stays down after it. See remedies.ts.
  * - guest.in-error: a guest is in the state Error, although none of its starts, stops or moves failed.
  * - lease.held-again: a host that was fenced with running guests regained its Lease without a reboot. Only guests that
  *   are under HA count, and those that were when the host last reached the API server.
@@ -63,6 +64,7 @@ export interface WatchedParts {
   isPrimary(id: string): boolean;
   /** Whether no healthy node has data that the guest may start from without a user's consent. */
   lacksData(id: string): boolean;
+  requireRemedy(id: string): void;
   leaks(): readonly Leak[];
 }
 
@@ -189,6 +191,19 @@ export class Invariants {
     return this.#wanted().every((resource) => this.#isUp(resource));
   }
 
+  /** The guests that should run, and run nowhere. */
+  get down(): string[] {
+    return this.#wanted().flatMap(({ metadata: { name } }) =>
+      this.#parts.guests.nodesOf(name).length > 0 ? [] : name,
+    );
+  }
+
+  /** Whether guests must run at the final check. Otherwise their remedies have been judged before it. */
+  get mustRun(): boolean {
+    const { deadlines, followsRemedies } = this.#parts.scenario.cluster;
+    return deadlines || !followsRemedies;
+  }
+
   /** Records which guests are up shortly before the final check, so that a move at that instant is no violation. */
   settling(): void {
     for (const resource of this.#wanted()) if (this.#isUp(resource)) this.#wasUp.add(resource.metadata.name);
@@ -198,12 +213,14 @@ export class Invariants {
   settled(): void {
     this.settling();
     for (const { node, what } of this.#parts.leaks()) this.#judge.check("leak", what, { node });
+    if (!this.mustRun) return;
     for (const { metadata, status } of this.#wanted()) {
       const { name: id } = metadata;
       const isDown = !this.#wasUp.has(id);
       const { state = "none", nodeName: node } = status ?? {};
-      const shown = { state, node, nodes: this.#parts.guests.nodesOf(id), lacksData: this.#parts.lacksData(id) };
-      if (state !== "Error") this.#judge.check("guest.not-running", id, isDown && shown);
+      const shown = { state, node, nodes: this.#parts.guests.nodesOf(id) };
+      if (isDown && this.#parts.lacksData(id)) this.#parts.requireRemedy(id);
+      else if (state !== "Error") this.#judge.check("guest.not-running", id, isDown && shown);
       else this.#judge.check("guest.in-error", id, isDown && !this.#failed.has(id) && shown);
     }
   }

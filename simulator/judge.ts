@@ -12,6 +12,10 @@ export type Verdicts = Record<string, number>;
 /** The names of the invariants that a guest's start can violate. */
 const OF_START = /^(guest\.(runs-twice|started-without-lease)|data\.(not-newest|too-old|loss-not-shown))/;
 
+/** The invariants that limit only a wait or a delay. Several faults at once can exceed any such limit. */
+const DEADLINES =
+  /^(late-fence|data\.(unused|held-back|not-sent)|loss\.|progress\.(copy-behind|timed-out|host-without-agent|promotion-downtime))/;
+
 export class Judge {
   readonly verdicts: Verdicts = {};
   readonly ops: Op[] = [];
@@ -37,8 +41,9 @@ export class Judge {
 
   /** Records an invariant check, as failed if `details` is given. Ignores repeated failures per guest run and node. */
   check(rule: string, subject: string, details?: Details | false): void {
-    if (!details) return void this.#count(rule, "held");
     const world = this.#world;
+    if (!world.scenario.cluster.deadlines && DEADLINES.test(rule)) return;
+    if (!details) return void this.#count(rule, "held");
     const start = this.#lastStart.get(subject);
     const opsSinceStart = this.ops.slice(start?.ops);
     const failure = { subject, details, world, health: this.#health, ops: this.ops, opsSinceStart };

@@ -1,7 +1,6 @@
 /**
  * Checks that a host outside the corosync majority loses its Lease within the Cluster's `status.timings.recoveryBound`.
- * The deadline runs only while the controllers have a leader and the majority's agents reach the API server. A fence
- * that is late for another documented cause is reported with that cause, which exemptions.ts then excuses.
+ * The deadline runs only while the controllers have a leader and the majority's agents reach the API server.
  *
  * The check reads the simulated hosts, not the CRM's state, so that a CRM bug cannot hide itself.
  */
@@ -22,15 +21,11 @@ import type { MemoryApi } from "./api/memory-api.ts";
 import { CLUSTER, NAMESPACE } from "./cluster-objects.ts";
 import type { ControllersPod } from "./controllers-pod.ts";
 import type { Corosync } from "./corosync.ts";
-import type { Disks, Writer } from "./disks/disks.ts";
-import { eligibleNodes } from "./eligible-nodes.ts";
-import type { Details } from "./exemption-causes.ts";
-import { hasFailedReset } from "./failed-reset.ts";
+import type { Disks } from "./disks/disks.ts";
+import type { Health } from "./disks/health.ts";
 import type { Guests } from "./guests.ts";
 import type { SimulatedNode } from "./host/node.ts";
-import { GIVE_UP_MS, IsolationLimits } from "./isolation-limits.ts";
 import type { Judge } from "./judge.ts";
-import type { Recorder } from "./recorder.ts";
 import type { Scenario } from "./scenario.ts";
 import type { VirtualTime } from "./virtual-time.ts";
 
@@ -39,6 +34,9 @@ import type { VirtualTime } from "./virtual-time.ts";
  * ordinary renewals, plus reopening a watch.
  */
 const UNTIMED_MS = 3 * 2_000 + 5_000;
+
+/** The time allowed from the new membership until an isolated host has released its Lease. */
+const GIVE_UP_MS = 8_000;
 
 /** A cache replaces a stalled watch within this time. */
 const WATCH_MS = 30_000;
@@ -56,7 +54,6 @@ export interface WatchedWorld {
   readonly disks: Disks;
   readonly guests: Guests;
   readonly judge: Judge;
-  readonly recorder: Recorder;
   readonly nodes: ReadonlyMap<string, SimulatedNode>;
   readonly pods: readonly ControllersPod[];
   /** The controllers' current leader. */
@@ -83,20 +80,10 @@ interface Majority {
   readonly ground: string;
 }
 
-/**
- * The reasons that excuse the CRM from fencing a lost host by timeout.
- * - `isSuspended`: fencing by timeout is off for now, as in a disarmed cluster or under a quorum override.
- * - `needsDevice`: the node may be fenced only by a fence device.
- * - `keepsGuests`: the host still renews its Lease, and is meant to keep running its guests without quorum.
- */
-type Obstacles = Readonly<Record<"isSuspended" | "needsDevice" | "keepsGuests", boolean>>;
-
 export class LateFence {
   readonly #world: WatchedWorld;
+  readonly #health: Health;
   readonly #waits = new Map<string, Wait>();
-  /** By host: since when it has held its Lease outside the corosync majority, in virtual milliseconds. */
-  readonly #lostSince = new Map<string, number>();
-  readonly #limits: IsolationLimits;
   #rings = "";
   #ringsSince = 0;
   /** By pod of the controllers: until when its watches or requests may be delayed. */
@@ -104,9 +91,9 @@ export class LateFence {
   #isStale = true;
   #checkedAt = Number.NEGATIVE_INFINITY;
 
-  constructor(world: WatchedWorld) {
+  constructor(world: WatchedWorld, health: Health) {
     this.#world = world;
-    this.#limits = new IsolationLimits(world);
+    this.#health = health;
   }
 
   /**
@@ -132,14 +119,12 @@ export class LateFence {
     const timings = cluster?.status?.timings;
     const majority = this.#leaderLags() ? undefined : this.#majority();
     this.#noteRings();
-    if (this.#waits.size > 0) this.#limits.sample();
     const bySilence = timings?.recoveryBound?.milliseconds ?? 0;
     // The time that the CRM may take to fence a lost host if its only evidence is the other hosts' reports of their
     // corosync membership. Add a second each for the age of the first and the last report.
     const byMembership =
       (timings?.membershipChange?.milliseconds ?? 0) + (timings?.fenceDelay?.milliseconds ?? 0) + 2 * RESOLUTION;
     for (const host of nodes.values()) {
-      this.#reportExcused(host, UNTIMED_MS + Math.max(bySilence, byMembership) + 2 * RESOLUTION);
       const ground =
         majority === undefined || majority.members.has(host.name) ? undefined : this.#ground(host, majority);
       const wait = this.#waits.get(host.name);
@@ -174,18 +159,6 @@ export class LateFence {
     const isInBound = api.all(CLUSTER_NODES).some(({ status }) => status?.watchdog?.identity === "iTCO_wdt");
     if (node === undefined || node.status?.watchdog !== undefined || isInBound) return 0;
     return (api.all(CLUSTERS)[0]?.status?.config?.longestWatchdogTimeoutSeconds ?? 0) * 1000;
-  }
-
-  /** Reports a host that has been lost for `limitMs`, while a fault or an obstacle has postponed its deadline. */
-  #reportExcused(host: SimulatedNode, limitMs: number): void {
-    const { time } = this.#world;
-    if (!this.#holdsLease(host) || this.#world.isMember(host.name)) return void this.#lostSince.delete(host.name);
-    const since = this.#lostSince.get(host.name) ?? time.now;
-    this.#lostSince.set(host.name, since);
-    const wait = this.#waits.get(host.name);
-    if (time.now - since <= limitMs || (wait !== undefined && time.now >= wait.since + wait.bound)) return;
-    const obstacles = this.#obstacles(host);
-    this.#report(host.name, { ...obstacles, hadFault: !Object.values(obstacles).includes(true) });
   }
 
   /** Records when the membership of the corosync majority last changed. Other partitions do not affect its agents. */
@@ -256,7 +229,7 @@ export class LateFence {
    */
   #ground(host: SimulatedNode, majority: { ground: string }): string | undefined {
     const lease = this.#lease(host);
-    if (!lease || !this.#holdsLease(host) || Object.values(this.#obstacles(host)).includes(true)) return undefined;
+    if (!lease || !this.#holdsLease(host) || !this.#hasBound(host)) return undefined;
     if (this.#renewsByChance(host, lease)) return undefined;
     const waiting = this.#waiting(host.name);
     if (waiting.length > 0 && !waiting.some((name) => this.#isBound(name))) return undefined;
@@ -283,8 +256,9 @@ export class LateFence {
     return lease !== undefined && leaseHolder(lease).startsWith(`${host.name}/`);
   }
 
-  #obstacles(host: SimulatedNode): Obstacles {
-    const { api } = this.#world;
+  /** Whether the Cluster promises a time for fencing the host. */
+  #hasBound(host: SimulatedNode): boolean {
+    const { api, disks, guests } = this.#world;
     const cluster = api.peek(CLUSTERS, { namespace: NAMESPACE, name: CLUSTER });
     const { spec, status } = cluster ?? {};
     const isOverridden =
@@ -293,34 +267,14 @@ export class LateFence {
       status?.config?.overrideRisk?.nodeNames?.includes(host.name) === true;
     const isDisarmed = spec?.ha.disarm !== undefined || findCondition(cluster, ARMED)?.reason?.startsWith("Disarm");
     const node = api.peek(CLUSTER_NODES, { namespace: NAMESPACE, name: host.name });
-    // Such a host cannot disarm its watchdog, so it could stop its guests but never release its Lease.
-    const staysArmed = hasFailedReset(api, host);
+    const isSuspended = isOverridden || isDisarmed || status?.timings?.recoveryBound === undefined;
+    if (isSuspended || node?.spec.fencing.mode === "Hardware" || this.#health.isAwaited(host.name)) return false;
+    // A host that renews its Lease is not lost. It has a time to give up only while it has no changes to send.
+    const hasChanges = [...guests.runningOn(host.name)].some((guest) => disks.writers.has(guest));
+    const maySend = hasChanges || disks.transfers.heldUp(host.name, this.#world.time.now - RESOLUTION).length > 0;
     const { isolation } = spec?.ha ?? {};
-    const keepsRunning = isolation === "RunOn" || (staysArmed && isolation !== "Reset") || this.#hasOnlyData(host.name);
-    return {
-      isSuspended: isOverridden || isDisarmed || status?.timings?.recoveryBound === undefined,
-      needsDevice: node?.spec.fencing.mode === "Hardware",
-      keepsGuests: this.#speaks(host) && keepsRunning,
-    };
-  }
-
-  /** Whether each running guest lacks HA, a copy, or a host that may take it. An isolated node then keeps its guests up. */
-  #hasOnlyData(node: string): boolean {
-    const { api, disks, guests, nodes } = this.#world;
-    const others = [...nodes.values()].filter(
-      (host) =>
-        host.name !== node &&
-        this.#speaks(host) &&
-        !host.isInMaintenance(api) &&
-        disks.pool(host.name).state === "Available",
-    );
-    const canFailOver = ({ name, volumes }: Writer) => {
-      const eligible = eligibleNodes(name, this.#world, true).filter((host) => others.includes(host));
-      const hasHa = api.peek(HA_RESOURCES, { namespace: NAMESPACE, name }) !== undefined;
-      return hasHa && eligible.length > 0 && others.some((host) => disks.at(host.name).startable(volumes));
-    };
-    const running = [...guests.runningOn(node)].map((name) => disks.writers.get(name));
-    return running.length > 0 && running.every((guest) => guest && !canFailOver(guest));
+    const givesUp = isolation === "Reset" || (isolation === "GiveUp" && !maySend);
+    return !this.#renews(host) || (givesUp && !host.goesDown);
   }
 
   #reportsContact(host: SimulatedNode): boolean {
@@ -335,18 +289,10 @@ export class LateFence {
   #judge(node: string, wait: Wait): void {
     this.#compare();
     if (this.#waits.get(node) !== wait) return;
-    const { nodes, time } = this.#world;
-    const [host, lateMs] = [nodes.get(node), time.now - wait.since - wait.bound];
-    const isStopping = host !== undefined && this.#renews(host) && this.#limits.allows(host, lateMs);
-    if (isStopping) time.after(RESOLUTION, () => this.#judge(node, wait));
     const [since, bound] = [wait.since / 1000, wait.bound / 1000];
-    this.#report(node, { gone_since: since, bound_seconds: bound, due: since + bound, isStopping });
-  }
-
-  /** Reports a late fence, if a guest waits for it. */
-  #report(node: string, details: Details): void {
     const guests = this.#waiting(node).filter((name) => this.#isBound(name));
-    if (guests.length > 0) this.#world.judge.check("late-fence", node, { guests, ...details });
+    const details = { guests, gone_since: since, bound_seconds: bound, due: since + bound };
+    if (guests.length > 0) this.#world.judge.check("late-fence", node, details);
   }
 
   /** The names of the HAResources that should run, and are recorded on the node. */

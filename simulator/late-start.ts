@@ -41,13 +41,18 @@ export class LateStart {
     const { api, guests, disks, time, nodes } = this.#world;
     const { spec, status, guest: withoutHa } = resource ?? {};
     const host = nodes.get(status?.nodeName ?? "");
-    const isWanted = spec?.state === "Started" && status?.state !== "Freeze";
+    const [cluster] = api.all(CLUSTERS);
+    // A disarm waits for a failover that has begun, so that failover must still finish in time.
+    const delaysDisarm = !cluster?.status?.disarm?.agreed && ["Fence", "Recovery"].includes(status?.state ?? "");
+    const isDisarmed = !withoutHa && cluster?.spec.ha.disarm !== undefined && !delaysDisarm;
+    const isWanted = spec?.state === "Started" && status?.state !== "Freeze" && !isDisarmed;
     // A guest without HA does not fail over, so it is not expected to run while its host is off.
     const hasHost = host !== undefined && (host.power || !withoutHa);
     const isDown = isWanted && hasHost && this.#world.isPrimary(guest.name) && guests.nodesOf(guest.name).length === 0;
-    const holders = isDown ? usable() : [];
+    const holders = isDown && !this.#isLockedByHand(guest) ? usable() : [];
     const isCalm =
       this.#health.controls(0) &&
+      !this.#health.isAwaited(host?.name ?? "") &&
       [...nodes.values()].every(
         ({ name, power }) => !power || (this.#health.isOnline(name, 0) && this.#health.transfers(name, 0)),
       );
@@ -61,33 +66,18 @@ export class LateStart {
     const wasConfirmed = this.#down.get(guest)?.wasConfirmed || annotations?.[HOST_OFF_ANNOTATION] !== undefined;
     const hasNode = nodesByAffinity(guest.name, this.#world).some((each) => !each.isInMaintenance(api));
     const isPartlyRestored = interruptedRestore(guest.name, this.#world) !== undefined;
-    const waits = [this.#health.erasedMirrors.has(guest.name), wasConfirmed, hasNode, isPartlyRestored];
+    const waits = [wasConfirmed, hasNode, isPartlyRestored];
     const circumstances = JSON.stringify([pools, lives, waits, recoveryBound]);
     const known = { downSince: time.now, since: time.now, circumstances, ...this.#down.get(guest), wasConfirmed };
-    const [cluster] = api.all(CLUSTERS);
-    // A disarm waits for a failover that has begun, so that failover must still finish in time.
-    const delaysDisarm = !cluster?.status?.disarm?.agreed && ["Fence", "Recovery"].includes(status?.state ?? "");
-    const isDisarmed = !withoutHa && cluster?.spec.ha.disarm !== undefined && !delaysDisarm;
-    const isLocked = this.#isLockedByHand(guest);
-    if (known.circumstances !== circumstances || !isCalm || isDisarmed || isLocked)
-      Object.assign(known, { since: time.now, circumstances });
+    if (known.circumstances !== circumstances || !isCalm) Object.assign(known, { since: time.now, circumstances });
     this.#down.set(guest, known);
     const backoff = withoutHa ? Math.min(known.since - (guest.newest?.at ?? 0), LONGEST_BACKOFF_MS) : 0;
     const deadline = Math.max(STARTS_WITHIN_MS, recoveryBound + KNOWN_MS);
     const limit = deadline + backoff + (pools.every((state) => state === "Available") ? 0 : POOL_REPORT_MS);
     const has = Object.fromEntries(holders.map(({ node, content }) => [node, numberOf(content)]));
-    const unfenced = host?.power === false && status?.state !== "Recovery" ? host.name : undefined;
-    const shown = {
-      state: status?.state,
-      has,
-      newest: numberOf(guest.newest),
-      isDisarmed,
-      isLocked,
-      unfenced,
-      since: known.since,
-    };
+    const shown = { state: status?.state, has, newest: numberOf(guest.newest), since: known.since };
     const lateMs = time.now - known.since - limit;
-    const hadFault = !isDisarmed && !isLocked && lateMs <= 0;
+    const hadFault = lateMs <= 0;
     this.#judge.check("data.unused", guest.name, time.now - known.downSince > limit && { ...shown, hadFault, lateMs });
   }
 

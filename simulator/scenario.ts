@@ -127,6 +127,10 @@ export interface Scenario {
     readonly standbyCopies: number;
     /** The world has default settings, and one fault or one administrator's action at a time. */
     readonly ordinary: boolean;
+    /** Whether waits and delays are judged by their deadlines. */
+    readonly deadlines: boolean;
+    /** Whether an administrator applies the remedies of guests that are down, before the first repair and at the end. */
+    readonly followsRemedies: boolean;
   };
   readonly batches: readonly { readonly at: number; readonly ops: readonly Op[] }[];
   readonly endTime: number;
@@ -232,6 +236,8 @@ export function parseScenario(raw: Json, source = "this"): Scenario {
       movesVolumes: JSON.stringify(steps).includes('"op":"volume.move"'),
       standbyCopies: number(cluster.standby_copies, 1),
       ordinary: cluster.ordinary === true,
+      deadlines: cluster.deadlines !== false,
+      followsRemedies: cluster.follows_remedies === true,
     },
     batches: steps.flatMap((ops, i) => {
       const at = times[i];

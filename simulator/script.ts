@@ -10,6 +10,7 @@ const RECHECK_MS = 5_000;
 /** The time that an injected fault or command gets to take effect, before the scenario may skip ahead to the next. */
 const EFFECT_MS = 10_000;
 const POLL_MS = 2_000;
+const ATTEND_MS = 1_000;
 
 export interface Scripted {
   readonly scenario: Scenario;
@@ -19,6 +20,8 @@ export interface Scripted {
   inject(op: Op): void;
   /** Whether the guests have recovered from the fault that this operation ends. */
   hasRecovered(op: Op): boolean;
+  /** Lets the administrator apply remedies. @returns a function to call each second, until it returns true */
+  attend(isRepaired: boolean): () => boolean;
   settling(): void;
   settled(): void;
 }
@@ -31,27 +34,36 @@ interface Entry {
 }
 
 export class Script {
-  /** How much scheduled time was skipped by ending faults as soon as the guests had recovered. */
+  /** How much scheduled time was skipped by ending faults as soon as the guests had recovered, less the pauses. */
   skippedMs = 0;
   readonly #world: Scripted;
   readonly #pending = new Map<Entry, Alarm>();
   #steppedAt = 0;
+  #isPaused = false;
 
   constructor(world: Scripted) {
     this.#world = world;
+  }
+
+  /** The latest end of the simulation. Pauses for remedies postpone the scenario's own. */
+  get limitMs(): number {
+    const { cluster, endTime } = this.#world.scenario;
+    return cluster.followsRemedies ? Infinity : endTime * 1000;
   }
 
   begin(): void {
     const world = this.#world;
     const { batches, settledAt, endTime } = world.scenario;
     const add = (seconds: number, run: () => void, early?: Op) => this.#schedule({ atMs: seconds * 1000, run, early });
+    const firstRepair = batches.flatMap(({ ops }) => ops).find(({ op }) => op === "repair");
+    const inject = (op: Op) => (op === firstRepair ? this.#attend(false, () => world.inject(op)) : world.inject(op));
     for (const { at, ops } of batches)
-      for (const op of ops) add(at, () => world.inject(op), op.early === true ? op : undefined);
+      for (const op of ops) add(at, () => inject(op), op.early === true ? op : undefined);
     add(endTime, () => world.time.stop());
     if ([...this.#pending.keys()].some(({ early }) => early)) this.#poll();
     if (settledAt === undefined) return;
     for (const before of SETTLING) add(settledAt - before, () => world.settling());
-    add(settledAt, () => world.settled());
+    add(settledAt, () => this.#attend(true, () => world.settled()));
     const lastFault = batches.findLast(({ ops }) => ops.some(({ op }) => op !== "repair"))?.at ?? 0;
     add(lastFault, () => world.time.after(WELL_AFTER * 1000, () => this.#endWhenWell(false)));
   }
@@ -71,18 +83,48 @@ export class Script {
     const { time } = this.#world;
     time.after(POLL_MS, () => this.#poll());
     const [next] = [...this.#pending.keys()].sort((a, b) => a.atMs - b.atMs);
-    if (!next?.early || time.now - this.#steppedAt < EFFECT_MS || !this.#world.hasRecovered(next.early)) return;
-    this.skippedMs = next.atMs - time.now;
+    if (
+      this.#isPaused ||
+      !next?.early ||
+      time.now - this.#steppedAt < EFFECT_MS ||
+      !this.#world.hasRecovered(next.early)
+    )
+      return;
+    this.#skip(next.atMs - time.now);
+  }
+
+  #skip(skippedMs: number): void {
+    this.skippedMs = skippedMs;
     for (const [entry, alarm] of this.#pending) {
-      time.cancel(alarm);
+      this.#world.time.cancel(alarm);
       this.#schedule(entry);
     }
   }
 
+  /** Pauses the scenario while the administrator applies remedies, if it has one who does. */
+  #attend(isRepaired: boolean, next: () => void): void {
+    const { scenario, time } = this.#world;
+    const isDone = scenario.cluster.followsRemedies ? this.#world.attend(isRepaired) : () => true;
+    if (isDone()) return void next();
+    const pausedAt = time.now;
+    this.#isPaused = true;
+    for (const alarm of this.#pending.values()) time.cancel(alarm);
+    const poll = (): void => {
+      if (!isDone()) return void time.after(ATTEND_MS, poll);
+      this.#isPaused = false;
+      this.#steppedAt = time.now;
+      this.#skip(this.skippedMs - (time.now - pausedAt));
+      next();
+    };
+    time.after(ATTEND_MS, poll);
+  }
+
   #endWhenWell(wasWell: boolean): void {
     const { isWell, time } = this.#world;
-    if (!isWell || !wasWell) return void time.after(RECHECK_MS, () => this.#endWhenWell(isWell));
-    this.#world.settled();
-    time.stop();
+    if (this.#isPaused || !isWell || !wasWell) return void time.after(RECHECK_MS, () => this.#endWhenWell(isWell));
+    this.#attend(true, () => {
+      this.#world.settled();
+      time.stop();
+    });
   }
 }

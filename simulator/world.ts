@@ -45,6 +45,7 @@ import { StandingStatus } from "./protection/standing-status.ts";
 import { Random } from "./random.ts";
 import { Recorder, type SimEvent } from "./recorder.ts";
 import { recordingLog } from "./recording-log.ts";
+import { Remedies } from "./remedies.ts";
 import { castOf, Roles } from "./roles.ts";
 import { DEFAULT_MEASURED, type Op, type Scenario, type Usage } from "./scenario.ts";
 import { Script } from "./script.ts";
@@ -94,6 +95,7 @@ export class World implements Stage {
   readonly #roles = new Roles((guest) => castOf(this, guest));
   readonly #health = new Health(this);
   readonly judge: Judge = new Judge(this, this.#health);
+  readonly #remedies: Remedies = new Remedies(this, this.#health);
   readonly invariants: Invariants;
   readonly dataRules: DataRules;
   readonly activity = new Activity(this);
@@ -146,6 +148,7 @@ export class World implements Stage {
       bootOf: (node) => this.nodes.get(node)?.bootId ?? "",
       isPrimary: (id) => this.isPrimary(id),
       lacksData: (id) => this.dataRules.lacksData(id),
+      requireRemedy: (id) => this.#remedies.require(id),
       leaks: () => (scenario.cluster.protection ? leaksOf(this, (id) => this.dataRules.lacksData(id)) : []),
     });
     this.dataRules = new DataRules(this, this.#health, this.judge);
@@ -157,7 +160,7 @@ export class World implements Stage {
     this.disks.observer = this.dataRules;
     this.disks.migrations.inject = (op, afterMs, isOff) =>
       afterMs === undefined ? this.inject(op) : this.time.after(afterMs, () => isOff?.() || this.inject(op));
-    this.#lateFence = new LateFence(this);
+    this.#lateFence = new LateFence(this, this.#health);
     this.#needlessReset = new NeedlessReset(this, this.#health);
     this.seams = defectNamed(scenario.defect).plant(this);
   }
@@ -232,6 +235,11 @@ export class World implements Stage {
     return this.invariants.areUp && bound.every((host) => host !== node && this.#health.isKnown(host, 0));
   }
 
+  /** @param more further guests that are down */
+  attend(isRepaired: boolean, more = (): string[] => []): () => boolean {
+    return this.#remedies.attend(() => [...this.invariants.down, ...more()], isRepaired);
+  }
+
   settling(): void {
     this.invariants.settling();
   }
@@ -253,7 +261,7 @@ export class World implements Stage {
   async run({ untilViolation = false } = {}): Promise<SimEvent[]> {
     this.script.begin();
     this.begin();
-    await this.time.runUntil(this.scenario.endTime * 1000, () => {
+    await this.time.runUntil(this.script.limitMs, () => {
       this.afterEvent();
       if (untilViolation && this.recorder.violation !== undefined) this.time.stop();
     });

@@ -261,6 +261,7 @@ export const SUITES: Readonly<Record<string, Readonly<Record<string, Topic>>>> =
       ],
       also: [
         "simulator/scenarios.test.ts",
+        "simulator/remedies.test.ts",
         "simulator/fast-failover.test.ts",
         "simulator/cluster-shutdown.test.ts",
         "simulator/search/search.test.ts",

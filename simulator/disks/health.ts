@@ -3,7 +3,6 @@ import {
   CLUSTERS,
   DRILL_LABEL,
   findCondition,
-  GUEST_MIRRORS,
   GUESTS,
   GUESTS_ANNOTATION,
   HA_RESOURCES,
@@ -15,7 +14,7 @@ import {
 import { LEASES } from "../../lib/kube/index.ts";
 import type { ApiLink } from "../api/api-link.ts";
 import { isAdopted, NAMESPACE } from "../cluster-objects.ts";
-import { hasFailedReset, showsFailedReset } from "../failed-reset.ts";
+import { hasFailedReset } from "../failed-reset.ts";
 import { Guards } from "../guards.ts";
 import type { SimEvent } from "../recorder.ts";
 import type { Op } from "../scenario.ts";
@@ -28,6 +27,8 @@ const REPORTED_MS = 30_000;
 const SAMPLED_MS = 1_000;
 /** For how long after corosync has dropped a host the last renewal of a Lease may still show it as a member. */
 const NOTICED_MS = 8_000;
+/** How long a host waits for absent ones after all were off: five minutes from the start of its agent. */
+const SLOW_HOST_MS = 310_000;
 
 /** For how long hosts and controllers have been without a fault. */
 export class Health {
@@ -41,14 +42,8 @@ export class Health {
   readonly #unreported = new Set<string>();
   /** Until when the controllers may wait for a node that was absent while others had not reported. */
   #settlesAt = -Infinity;
-  /**
-   * Each host's last contact with a majority of the hosts: its boot count then, and the hosts that stayed off since.
-   */
-  readonly #witnessed = new Map<string, { readonly boots: number; absent: readonly string[] }>();
   /** The hosts that have not been healthy since a quorum override was in the Cluster, and so may still apply it. */
   readonly overridden = new Set<string>();
-  /** The guests that had a GuestMirror before a restore of etcd, and have had none since. */
-  readonly erasedMirrors = new Set<string>();
   /** The vmids of the users' Guests that existed before a restore of etcd, and have not since. */
   readonly erasedVmids = new Set<number | undefined>();
 
@@ -80,7 +75,6 @@ export class Health {
       this.#settlesAt = time.now + this.#world.recoveryBound + REPORTED_MS;
     if (time.now - this.restoredAt > REPORTED_MS && this.controls(REPORTED_MS))
       for (const node of this.#unreported) if (this.#hasReported(node)) this.#unreported.delete(node);
-    for (const { metadata } of this.#world.api.all(GUEST_MIRRORS)) this.erasedMirrors.delete(metadata.name);
     for (const { status } of this.#world.api.all(GUESTS)) this.erasedVmids.delete(status?.vmid);
     const isOverridden = this.#world.api.all(CLUSTERS).some(({ spec }) => spec.quorumOverride);
     note("votes", !isOverridden);
@@ -106,7 +100,7 @@ export class Health {
         !this.#world.host(other).link.state.cut &&
         !disks.transfers.reaches(name, other);
       note(`cable ${name}`, !disks.transfers.cut.has(name) && !this.#world.names.some(isApart));
-      note(`not reset ${name}`, showsFailedReset(this.#world.api, name));
+      note(`unseen ${name}`, !host.power || !this.#world.isMember(name));
       note(`off ${name}`, !host.power);
       note(`dropped ${name}`, !host.power && !this.#world.isMember(name));
       for (const guest of this.#listedBy(name))
@@ -114,7 +108,6 @@ export class Health {
     }
     const decides = this.controls(0) && !this.isRestoreUnsettled && isAdopted(this.#world.api);
     this.guards.check((node) => decides && this.isOnline(node, 0) && !hasFailedReset(this.#world.api, nodes.get(node)));
-    if (decides) this.#noteWitnesses();
     note("membership", decides && this.#isMembershipReported);
   }
 
@@ -126,11 +119,6 @@ export class Health {
   /** When the backup was taken that was restored last. */
   get restoredTo(): number {
     return this.witnesses.lastRestore?.to ?? -Infinity;
-  }
-
-  /** Whether the ClusterNode has shown for the last `ms` that its watchdog did not fire. */
-  reportsFailedReset(node: string, ms: number): boolean {
-    return this.#isWell(`not reset ${node}`, ms);
   }
 
   /** Whether only a fence device or a user may prove the host off. */
@@ -164,42 +152,18 @@ export class Health {
     return Math.min(now, Math.max(Math.max(...doubts) + NOTICED_MS, unfencedAt));
   }
 
-  #noteWitnesses(): void {
-    const joined = this.#joined;
-    const online = joined.filter((node) => this.isOnline(node, REPORTED_MS));
-    const absent = joined.filter((node) => this.isOff(node, REPORTED_MS));
-    for (const known of this.#witnessed.values()) known.absent = known.absent.filter((node) => absent.includes(node));
-    for (const node of online) {
-      const { boots } = this.#world.host(node);
-      if (2 * online.length > joined.length || this.#witnessed.get(node)?.boots === boots)
-        this.#witnessed.set(node, { boots, absent });
-    }
-  }
-
   get #joined(): string[] {
     const { names, scenario } = this.#world;
     return names.filter((node) => scenario.nodes[node]?.joined);
   }
 
-  /**
-   * Whether an etcd restore could be hidden from the host's agent, because only a powered-off host remembers the newer
-   * state. That is possible from the host's boot until it is online with a majority of the hosts.
-   */
-  lacksWitnesses(node: string): boolean {
-    const { boots, absent } = this.#witnessed.get(node) ?? {};
-    const mayKnowMore = (other: string) => !this.#world.host(other).power && !absent?.includes(other);
-    return boots !== this.#world.host(node).boots && this.#joined.some(mayKnowMore);
-  }
-
   /** Call it just before etcd is restored. */
   storeRestored(): void {
-    for (const { metadata } of this.#world.api.all(GUEST_MIRRORS)) this.erasedMirrors.add(metadata.name);
     for (const { metadata, status } of this.#world.api.all(GUESTS))
       if (metadata.labels?.[DRILL_LABEL] === undefined) this.erasedVmids.add(status?.vmid);
     const isBackup = ({ kind, cmd }: SimEvent) => kind === "inject" && (cmd as Op).op === "store.backup";
     this.witnesses.restored((this.#world.recorder.events.findLast(isBackup)?.t ?? 0) * 1000, this.#world.time.now);
     this.guards.clear();
-    this.#witnessed.clear();
     for (const node of this.#joined) this.#unreported.add(node);
   }
 
@@ -234,6 +198,14 @@ export class Health {
   /** Whether the node's agent has been down, or cut off from the API server, throughout the last `ms`. */
   lacksAgent(node: string, ms: number): boolean {
     return this.#isWell(`silent ${node}`, ms);
+  }
+
+  /** Whether all other hosts have booted since this one was last seen, so that the cluster still waits for it. */
+  isAwaited(node: string): boolean {
+    const { nodes, time } = this.#world;
+    const others = [...nodes.values()].filter(({ name, power }) => power && name !== node);
+    const missesIt = others.every(({ poweredAt }) => this.#isWell(`unseen ${node}`, time.now - poweredAt));
+    return missesIt && others.some(({ boots, poweredAt }) => boots > 1 && time.now - poweredAt < SLOW_HOST_MS);
   }
 
   isOff(node: string, ms: number): boolean {

@@ -1,7 +1,6 @@
 /** The invariant data.not-sent: after a guest's orderly stop, each healthy replication target has its last writes. */
 import { type AnyResource, GUEST_MIRRORS, REPLICATION_JOBS } from "../../crds/index.ts";
 import { isAdopted, NAMESPACE } from "../cluster-objects.ts";
-import { FINAL_SYNC_MS } from "../exemption-causes.ts";
 import type { Judge } from "../judge.ts";
 import type { Stage } from "../stage.ts";
 import type { Writer } from "./disks.ts";
@@ -10,7 +9,7 @@ import { type Content, numberOf } from "./records.ts";
 
 /** How long before the stop a fault may end and still fail the final sync: agents need a moment to reconnect. */
 const RECONNECT_MS = 5_000;
-/** The deadline for replicating a guest's last writes after it has stopped. A slow link extends it. */
+/** The deadline for replicating a guest's last writes, from its stop or the end of a slow stream. */
 const SOON_MS = 15_000;
 
 /** An orderly stop of a guest, and the nodes to which its last writes must be replicated. */
@@ -61,7 +60,7 @@ export class LastWrites {
   }
 
   check(guest: Writer): void {
-    const { api, time } = this.#world;
+    const { api, disks, time } = this.#world;
     // A standby runs no jobs, and a quick failback must not revive their deadline.
     const mirror = api.peek(GUEST_MIRRORS, { namespace: NAMESPACE, name: guest.name });
     if (mirror?.status?.role === "Standby" && this.#world.isAtPeer(guest.name)) this.#stops.delete(guest);
@@ -69,9 +68,10 @@ export class LastWrites {
     if (!stop?.targets.size) return;
     // Stopped guests are replicated only once an etcd restore is settled, and the Cluster is adopted.
     if (this.#health.reportsRestore(stop.node) || !isAdopted(api)) stop.at = time.now;
-    const wasFast = (target: string) => this.#health.getsDifferences(target, time.now - stop.stoppedAt);
-    const isDue = (target: string) => time.now - stop.at >= SOON_MS + (wasFast(target) ? 0 : FINAL_SYNC_MS);
-    for (const target of stop.targets) if (isDue(target)) this.#requireSent(guest, stop, target);
+    // A final sync may take as long as it makes progress.
+    const isSending = disks.transfers.heldUp(stop.node, time.now - SOON_MS).length > 0;
+    if (isSending || time.now - stop.at < SOON_MS) return;
+    for (const target of stop.targets) this.#requireSent(guest, stop, target);
   }
 
   /** Checks that a host replicated its guests' last writes before it powers off in an orderly shutdown. */
@@ -95,16 +95,10 @@ export class LastWrites {
     const contentOn = (host: string) => disks.at(host).startable(written)?.content;
     // The copy must hold the guest's data as of its stop, or the snapshot or backup that was restored since then.
     const isCurrent = (host: string) => [content, guest.newest].includes(contentOn(host));
-    const shown = {
-      node,
-      target,
-      has: numberOf(contentOn(target)),
-      newest: numberOf(content),
-      // While a restore is unsettled, only the attempt at the stop itself can have sent the writes.
-      withinMs: time.now - (this.#health.reportsRestore(node) ? stoppedAt : at) + RECONNECT_MS,
-      stoppedMsAgo: time.now - stoppedAt,
-      isSentElsewhere: this.#world.names.some((other) => other !== node && isCurrent(other)),
-    };
+    // While a restore is unsettled, only the attempt at the stop itself can have sent the writes.
+    const withinMs = time.now - (this.#health.reportsRestore(node) ? stoppedAt : at) + RECONNECT_MS;
+    const hadFault = !this.#health.canSend(node, target, withinMs);
+    const shown = { node, target, has: numberOf(contentOn(target)), newest: numberOf(content), hadFault };
     this.#judge.check("data.not-sent", guest.name, !isCurrent(target) && shown);
   }
 }

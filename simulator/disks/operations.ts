@@ -2,8 +2,10 @@
 
 import {
   CLUSTERS,
+  consentOf,
   DATA_LOSS_ANNOTATION,
   DISK_INVENTORIES,
+  findCondition,
   GUESTS,
   HA_RESOURCES,
   hadMoves,
@@ -82,9 +84,11 @@ const OPERATIONS: Readonly<Record<string, (op: Op, world: Stage) => void>> = {
   },
   /** A user accepts the data loss of a failover that waits because the guest's copy is too old. */
   "service.consent": (op, world) => {
-    const { status } = world.api.peek(HA_RESOURCES, { namespace: NAMESPACE, name: guest(op) }) ?? {};
-    if (status?.state !== "Recovery") return;
-    const annotations = { [DATA_LOSS_ANNOTATION]: status.command?.uid };
+    const key = { namespace: NAMESPACE, name: guest(op) };
+    const resource = world.api.peek(HA_RESOURCES, key);
+    const isAsked = findCondition(resource, "Fresh")?.reason === "ConsentNeeded";
+    if (resource === undefined || (resource.status?.state !== "Recovery" && !isAsked)) return;
+    const annotations = { [DATA_LOSS_ANNOTATION]: consentOf(resource, world.api.peek(GUESTS, key)) };
     change(world, HA_RESOURCES, guest(op), { metadata: { annotations } });
   },
 };

@@ -729,7 +729,7 @@ if (LONG)
     const world = await makeWorld(
       parseScenario({
         timings: "quorate",
-        cluster: { watchdog_seconds: 40 },
+        cluster: { watchdog_seconds: 40, deadlines: false },
         setup: {
           nodes: { ...nodes, absent: { power: false, network: true, joined: false } },
           services: { [service]: { node: "node1", want: "started", volumes: 1, ...DAILY } },
@@ -740,7 +740,6 @@ if (LONG)
       }),
     );
     const events = await world.run();
-    assert.match(events.findLast(({ kind }) => kind === "data.unused").because, /restore of etcd/);
     assert.equal(world.recorder.violation, undefined);
     assert.equal(events.find(({ kind }) => kind === "final").running_on, "node1");
   });

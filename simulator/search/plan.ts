@@ -78,7 +78,7 @@ export function scenarioFile(plan: Plan, name: string, description: string): Rec
     description,
     timings: "quorate",
     ...(plan.defect === undefined ? {} : { defect: plan.defect }),
-    cluster: plan.cluster,
+    cluster: { deadlines: plan.cluster.ordinary === true, follows_remedies: true, ...plan.cluster },
     setup: {
       nodes: Object.fromEntries([
         ...plan.nodes.map((node) => [node, { power: true, network: true, ...placeOf(plan, node) }]),

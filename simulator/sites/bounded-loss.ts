@@ -10,7 +10,7 @@ import type { Writer } from "../disks/disks.ts";
 import { missingSpan } from "../disks/records.ts";
 import type { World } from "../world.ts";
 import { homeOf } from "./objects.ts";
-import { boundNode, hasControllers, hasErasedHistory, hasLostBase, isHealthy, type Sites } from "./sites.ts";
+import { boundNode, hasControllers, isHealthy, type Sites } from "./sites.ts";
 
 /** The replication lag allowed beyond a job's interval. It covers one transfer, and the pause for a guest's move. */
 const GRACE_MS = 30_000;
@@ -32,7 +32,6 @@ interface PathState {
   idleAt: number;
   /** When other transfers over a slow link last blocked replication, in virtual milliseconds. */
   blockedAt?: number;
-  lackedBaseAt?: number;
   copyAt: number;
   /** Whether the copy has advanced since the last fault. */
   hasAdvanced: boolean;
@@ -75,30 +74,21 @@ export class BoundedLoss {
           !state.hasAdvanced || time.now - Math.max(state.faultAt, state.blockedAt ?? 0) <= limitMs(path);
         const delayMs = Math.min(this.#lagMs(guest, path), time.now - state.idleAt);
         const late = delayMs > limitMs(path) && { nodes: path.nodes, delayMs };
-        const isErased =
-          late && path.kind !== "mirror" && path.nodes.every((node) => hasErasedHistory(cluster, guest.name, node));
-        if (late && hasLostBase(this.#sites, guest.name)) state.lackedBaseAt = time.now;
-        // The full copy that follows the user's consent gets the usual time.
-        const lacksBase = time.now - (state.lackedBaseAt ?? -Infinity) <= limitMs(path);
-        cluster.judge.check(
-          `loss.${path.kind}-delayed`,
-          guest.name,
-          late && { ...late, hadFault, isErased, lacksBase },
-        );
+        cluster.judge.check(`loss.${path.kind}-delayed`, guest.name, late && { ...late, hadFault });
       }
     }
     this.#states = states;
   }
 
   /** The copies of running guests that currently exceed their lag limit, regardless of faults. */
-  behind(): { guest: string; copy: string; needsPeer: boolean }[] {
+  behind(): { guest: string; copy: string }[] {
     const { disks, guests } = this.#sites;
     return [...disks.writers.values()].flatMap((guest) => {
       const [source] = guests.nodesOf(guest.name);
       const paths = source === undefined ? [] : this.#paths(this.#sites.clusterOf(source), guest.name, source);
       return paths
         .filter((path) => this.#lagMs(guest, path) > limitMs(path))
-        .map(({ name, kind }) => ({ guest: guest.name, copy: name, needsPeer: kind === "mirror" }));
+        .map(({ name }) => ({ guest: guest.name, copy: name }));
     });
   }
 

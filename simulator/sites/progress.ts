@@ -15,22 +15,18 @@ import {
   CLUSTERS,
   findCondition,
   GUEST_SNAPSHOTS,
-  GUESTS,
   type GuestSnapshot,
   HA_RESOURCES,
-  isErased,
   RESTORES,
   type Restore,
 } from "../../crds/index.ts";
 import type { StoreWrite } from "../api/memory-api.ts";
-import { CLUSTER, isAdopted, NAMESPACE } from "../cluster-objects.ts";
 import type { Op } from "../scenario.ts";
 import type { World } from "../world.ts";
 import type { BoundedLoss } from "./bounded-loss.ts";
 import {
   boundNode,
   hasControllers,
-  hasOwnDisks,
   isFaultless,
   isHealthy,
   mirroredGuests,
@@ -51,15 +47,12 @@ interface Finding {
   readonly cluster: World;
   readonly guest: string;
   readonly shown?: Readonly<Record<string, unknown>>;
-  /** Whether progress depends on an answer from the other site. */
-  readonly needsPeer?: boolean;
 }
 
 interface Stall extends Finding {
   readonly kind: keyof typeof LIMITS_MS;
   /** Whether a part that the guest's recovery needs has a fault. The deadline counts from the end of that fault. */
   readonly hasFault: boolean;
-  readonly isSuspended?: boolean;
 }
 
 export class Progress {
@@ -69,11 +62,6 @@ export class Progress {
   readonly #stopped = new Set<string>();
   /** The IDs of the host boots during which an agent has run. */
   readonly #bootsWithAgent = new Set<string>();
-  /**
-   * The UIDs of HAResources whose node has run an agent, and so could arm its watchdog, since their site became the
-   * primary.
-   */
-  readonly #guardable = new Set<string | undefined>();
   /** By `<invariant> <guest>`: when the downtime began, and when its deadline did, in virtual milliseconds. */
   #stalledSince = new Map<string, readonly [number, number]>();
   #faultAt = 0;
@@ -101,12 +89,12 @@ export class Progress {
       ...this.#waiting(cluster),
     ]);
     const stalledSince = new Map<string, readonly [number, number]>();
-    for (const { kind, cluster, guest, shown, hasFault, isSuspended } of stalls) {
+    for (const { kind, cluster, guest, shown, hasFault } of stalls) {
       const [since, earlier] = this.#stalledSince.get(`${kind} ${guest}`) ?? [time.now, time.now];
-      const dueSince = hasFault || isSuspended ? time.now : earlier;
+      const dueSince = hasFault ? time.now : earlier;
       stalledSince.set(`${kind} ${guest}`, [since, dueSince]);
-      const hadFault = !isSuspended && time.now - dueSince <= LIMITS_MS[kind];
-      const details = { ...shown, since: since / 1000, hadFault, isSuspended };
+      const hadFault = time.now - dueSince <= LIMITS_MS[kind];
+      const details = { ...shown, since: since / 1000, hadFault };
       cluster.judge.check(kind, guest, time.now - since > LIMITS_MS[kind] && details);
     }
     this.#stalledSince = stalledSince;
@@ -123,57 +111,36 @@ export class Progress {
 
   /** Reports what is still unfinished after all faults are repaired and the recovery time has passed. */
   settled(): void {
-    for (const { kind, cluster, guest, shown, needsPeer } of this.#remaining()) {
-      const lacksPeer = needsPeer && !isAdopted(this.#sites.peerOf(cluster).api);
-      const awaitsChoice = needsPeer && this.#awaitsChoice(cluster, guest);
-      cluster.judge.check(kind, guest, {
-        ...shown,
-        ...(lacksPeer && { lacksPeer }),
-        ...(awaitsChoice && { awaitsChoice }),
-        ...(!needsPeer && kind === "progress.not-running" && { state: cluster.invariants.stateOf(guest) }),
-        ...(!needsPeer && hasFailedManualStart(cluster, guest) && { hasFailedStart: true }),
-      });
-    }
+    for (const { kind, cluster, guest, shown } of this.#remaining())
+      if (kind !== "progress.not-running" || cluster.invariants.mustRun) cluster.judge.check(kind, guest, { ...shown });
   }
 
-  /** Whether the GuestMirror asks for a confirmation, because the peer has lost both a promotion and its disks. */
-  #awaitsChoice(cluster: World, guest: string): boolean {
-    const [record, peer] = [this.#sites.record(cluster, guest), this.#sites.peerOf(cluster)];
-    const wasEmptied = peer.judge.ops.some(({ op, empty }) => op === "pool.mend" && empty === true);
-    const areLost = wasEmptied && !hasOwnDisks(peer, guest);
-    const isAsked = findCondition(record, "Ready")?.reason === "WaitsForPeer";
-    return isAsked && isErased(record?.status?.peer) && areLost;
+  /** The mirrored guests that should run at this site and do not, or have no active primary. */
+  downAt(cluster: World): string[] {
+    return this.#down().filter((guest) => this.#sites.primaryOf(guest) === cluster);
+  }
+
+  #down(): string[] {
+    return mirroredGuests(this.#sites).filter((guest) => {
+      const cluster = this.#sites.primaryOf(guest);
+      return !this.#awaitsFirstDisk(guest) && (!cluster.isPrimary(guest) || this.#isDown(cluster, guest));
+    });
   }
 
   #remaining(): Finding[] {
     const sites = this.#sites;
     const unfinished = [...sites.clusters.values()].flatMap((cluster) =>
       [
-        ...cluster.activity.unfinished().map((each) => ({ ...each, needsPeer: false })),
-        ...openPromotions(cluster).map(({ metadata, spec }) => ({
-          name: metadata.name,
-          guest: spec.guestNames?.[0],
-          needsPeer: spec.type === "Planned",
-        })),
-      ].map(({ guest = "", name, needsPeer }) => ({
-        kind: "progress.unfinished",
-        cluster,
-        guest,
-        needsPeer,
-        shown: { name },
-      })),
+        ...cluster.activity.unfinished(),
+        ...openPromotions(cluster).map(({ metadata, spec }) => ({ name: metadata.name, guest: spec.guestNames?.[0] })),
+      ].map(({ guest = "", name }) => ({ kind: "progress.unfinished", cluster, guest, shown: { name } })),
     );
-    const down = mirroredGuests(sites)
-      .filter((guest) => !this.#awaitsFirstDisk(guest))
-      .map((guest) => ({ kind: "progress.not-running", cluster: sites.primaryOf(guest), guest }))
-      .map((finding) => ({ ...finding, needsPeer: !finding.cluster.isPrimary(finding.guest) }))
-      .filter(({ cluster, guest, needsPeer }) => needsPeer || this.#isDown(cluster, guest))
-      // After a restore of etcd from before the mirror, only the guest's home site has its definition.
-      .map((finding) =>
-        this.#isUnknownAt(finding.cluster, finding.guest) ? { ...finding, needsPeer: true } : finding,
-      );
-    const behind = this.#copies.behind().map(({ guest, needsPeer, ...shown }) => ({
-      needsPeer,
+    const down = this.#down().map((guest) => ({
+      kind: "progress.not-running",
+      cluster: sites.primaryOf(guest),
+      guest,
+    }));
+    const behind = this.#copies.behind().map(({ guest, ...shown }) => ({
       kind: "progress.copy-behind",
       cluster: sites.primaryOf(guest),
       guest,
@@ -191,15 +158,6 @@ export class Progress {
     return !hasBegun && this.#sites.primaryOf(guest).dataRules.lacksData(guest);
   }
 
-  #isUnknownAt(cluster: World, guest: string): boolean {
-    const isHome = cluster.nodes.has(cluster.scenario.services[guest]?.node ?? "");
-    return (
-      !isHome &&
-      this.#sites.record(cluster, guest) === undefined &&
-      !cluster.api.peek(GUESTS, { namespace: NAMESPACE, name: guest })
-    );
-  }
-
   #isDown({ guests, scenario, invariants, dataRules }: World, guest: string): boolean {
     const isWanted = scenario.services[guest]?.want === "started" && !this.#stopped.has(guest);
     const needsPerson = invariants.stateOf(guest) === "Error" || dataRules.lacksData(guest);
@@ -209,25 +167,18 @@ export class Progress {
   #withoutAgent(cluster: World): Stall[] {
     const { api, guests, nodes, names } = cluster;
     for (const { agentRuns, bootId } of nodes.values()) if (agentRuns) this.#bootsWithAgent.add(bootId);
-    const resources = api.all(HA_RESOURCES);
-    for (const { metadata, status } of resources)
-      if (!cluster.isPrimary(metadata.name)) this.#guardable.delete(metadata.uid);
-      else if (nodes.get(status?.nodeName ?? "")?.agentRuns) this.#guardable.add(metadata.uid);
     const [host] = [...nodes.values()].filter(({ power, bootId }) => power && !this.#bootsWithAgent.has(bootId));
-    if (host === undefined) return [];
+    if (host === undefined || api.all(CLUSTERS)[0]?.spec.ha.disarm !== undefined) return [];
     const others = names.filter((node) => node !== host.name);
-    const isArmed = api.peek(CLUSTERS, { namespace: NAMESPACE, name: CLUSTER })?.spec.ha.disarm === undefined;
     const isReady = (node: string) => isHealthy(cluster, node) && !cluster.host(node).isInMaintenance(api);
     const hasFault = !hasControllers(cluster) || others.length < 2 || !others.every(isReady);
-    return resources.flatMap(({ metadata: { name: guest, uid }, spec }): Stall[] => {
+    return api.all(HA_RESOURCES).flatMap(({ metadata: { name: guest }, spec }): Stall[] => {
       const here = newestOn(cluster, guest, others);
-      const hasData = spec.maxDataAgeSeconds === undefined && here >= 0 && !cluster.isFarBehindPeer(guest, here);
+      const hasData = here >= 0 && !cluster.dataRules.lacksData(guest);
       const isDown = spec.state === "Started" && cluster.isPrimary(guest) && guests.nodesOf(guest).length === 0;
       const waits = isDown && hasData && boundNode(cluster, guest) === host.name;
-      const shown = { node: host.name, hadAgent: this.#guardable.has(uid) };
-      return waits
-        ? [{ kind: "progress.host-without-agent", cluster, guest, shown, hasFault, isSuspended: !isArmed }]
-        : [];
+      const shown = { node: host.name };
+      return waits ? [{ kind: "progress.host-without-agent", cluster, guest, shown, hasFault }] : [];
     });
   }
 
@@ -256,17 +207,6 @@ export class Progress {
         }));
     });
   }
-}
-
-/** Whether the scenario made the last requested start of a `Manual` guest fail. That run strategy has no retries. */
-function hasFailedManualStart({ scenario, guests, recorder }: World, guest: string): boolean {
-  const { run_strategy: strategy, failure_model: model } = scenario.services[guest] ?? {};
-  if (strategy !== "Manual" || !model?.start_failures || !guests.failing.has(guest)) return false;
-  const isRequest = (op?: Op) => op?.op === "service.want" && op.service === guest;
-  const last = recorder.events.findLast(
-    ({ kind, subject, cmd }) => (kind === "start.fail" && subject === guest) || isRequest(cmd as Op | undefined),
-  );
-  return last?.kind === "start.fail";
 }
 
 /** Functions that return the error of a failed snapshot or backup restore, keyed by the plural of the object's kind. */

@@ -128,6 +128,13 @@ export class SiteWorld implements Sites {
     return [...this.clusters.values()].every((cluster) => cluster.hasRecovered(this.#roles.resolve(op)));
   }
 
+  attend(isRepaired: boolean): () => boolean {
+    // The repair itself promotes a guest that has no active primary.
+    const mirrored = (cluster: World) => (isRepaired ? this.#progress.downAt(cluster) : []);
+    const sites = [...this.clusters.values()].map((cluster) => cluster.attend(isRepaired, () => mirrored(cluster)));
+    return () => sites.map((isDone) => isDone()).every(Boolean);
+  }
+
   settling(): void {
     for (const cluster of this.clusters.values()) cluster.settling();
   }
@@ -146,12 +153,12 @@ export class SiteWorld implements Sites {
   }
 
   async run({ untilViolation = false } = {}): Promise<SimEvent[]> {
-    const { time, scenario, clusters } = this;
+    const { time, clusters } = this;
     this.script.begin();
     for (const cluster of clusters.values()) cluster.begin();
     createMirrors(this);
     this.#check();
-    await time.runUntil(scenario.endTime * 1000, () => {
+    await time.runUntil(this.script.limitMs, () => {
       for (const cluster of clusters.values()) cluster.afterEvent();
       this.#mirrorRules.afterEvent();
       this.overlaps.afterEvent();
