@@ -15,6 +15,12 @@ const PATIENT = { timeoutMs: 180_000 };
 /** ZFS in user space shows a snapshot only as a clone. This one is outside of the storage. */
 const CLONE = "tank/look";
 
+/** Fills the host's btrfs with files `N.filler`, without writing them. @param sizes of the pieces, the largest first */
+export async function fillBtrfs(host: LabHost, sizes: string): Promise<void> {
+  const fill = `n=0; for size in ${sizes}; do while fallocate -l $size $n.filler; do n=$((n + 1)); done; rm $n.filler; sync -f .; done`;
+  await host.run("sh", ["-c", `cd /srv/btrfs; ${fill}`], PATIENT);
+}
+
 /** Inspects a guest's `root` volume and its copies with the hosts' tools, independently of the agent. */
 export class LabVolume {
   readonly isZfs: boolean;

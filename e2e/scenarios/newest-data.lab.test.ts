@@ -4,7 +4,7 @@ import { type DiskInventory, findCondition } from "../../crds/index.ts";
 import { systemClock } from "../../lib/clock.ts";
 import { type Lab, type LabHost, waitFor, whyNoLab } from "../lab/index.ts";
 import { Installed } from "../lab/installed/index.ts";
-import { STORAGES } from "./lab-volume.ts";
+import { fillBtrfs, STORAGES } from "./lab-volume.ts";
 import { sceneOf } from "./scene.ts";
 import { untilOnline } from "./shared-guest.ts";
 
@@ -83,6 +83,30 @@ describe("a guest on ZFS and btrfs starts from its newest data", { skip }, () =>
     await untilOnline(scene().installed, host);
   }
 
+  function untilConsentNeeded(): Promise<boolean> {
+    const isNeeded = async () => findCondition(await scene().installed.resource(), "Fresh")?.reason === "ConsentNeeded";
+    return waitFor(isNeeded, 180_000, "web1 to wait for consent", { intervalMs: 500 });
+  }
+
+  /** Ends all hosts with a record that no copy has, and switches the guest's host on a minute after the others. */
+  async function outlastsOutage(end: (others: LabHost[], home: LabHost) => Promise<unknown>): Promise<void> {
+    const { installed, lab } = scene();
+    const home = await running();
+    const others = lab.hosts.filter((host) => host !== home);
+    await replicate();
+    const written = await write(home);
+    const { startTime } = (await installed.guest()).status ?? {};
+    await end(others, home);
+    await Promise.all(others.map((host) => host.powerOn()));
+    const isAwaited = async () => /waits up to five/.test(findCondition(await installed.resource(), "Ready")?.message);
+    await waitFor(isAwaited, 240_000, `HA to wait for ${home.name}`, { intervalMs: 500 });
+    await systemClock.sleep(60_000);
+    await powerOn(home);
+    await waitFor(async () => (await installed.guest()).status?.startTime !== startTime, 180_000, "web1 to start");
+    assert.equal(await running(), home);
+    assert.deepEqual(await records(home), written);
+  }
+
   afterEach(async (t) => {
     const { installed, watch } = scene();
     console.log(await installed.plugin("disks"));
@@ -119,6 +143,52 @@ describe("a guest on ZFS and btrfs starts from its newest data", { skip }, () =>
     await replicate();
     for (const host of scene().lab.hosts)
       assert.doesNotMatch(await host.output("sh", ["-c", "zfs list -H; ls /srv/btrfs"]), /kept-/, host.name);
+  });
+
+  it("after poweroff on each host in turn", () =>
+    outlastsOutage(async (others, home) => {
+      for (const host of [...others, home]) await host.shutdown(180_000);
+    }));
+
+  it("after a power cut of all hosts", () =>
+    outlastsOutage((others, home) => Promise.all([...others, home].map((host) => host.powerOff()))));
+
+  it("after its pool was full, without a restart", async () => {
+    const { installed } = scene();
+    const home = await running();
+    await replicate();
+    const written = await write(home);
+    const { startTime } = (await installed.guest()).status ?? {};
+    await fillBtrfs(home, "256M 8M 128K");
+    await installed.inGuest(home, "web1", `(sleep 2; dd if=/dev/urandom of=${DISK} bs=64k seek=1 conv=fsync) >/dev/null 2>&1 & true`);
+    await untilConsentNeeded();
+    assert.equal(findCondition(await installed.guest(), "Ready")?.reason, "NoSpace");
+    await systemClock.sleep(15_000);
+    await home.run("sh", ["-c", "rm /srv/btrfs/*.filler; sync -f /srv/btrfs"], { timeoutMs: 180_000 });
+    const isReady = async () => findCondition(await installed.guest(), "Ready")?.status === "True";
+    await waitFor(isReady, 180_000, "web1 to resume", { intervalMs: 500 });
+    assert.deepEqual(await records(home), written);
+    assert.equal((await installed.guest()).status?.startTime, startTime);
+  });
+
+  it("after a move without a job, and an outage of its new host", async () => {
+    const { installed, lab } = scene();
+    const first = await running();
+    const home = lab.hosts.find((host) => host !== first) ?? assert.fail();
+    const jobs = await installed.jobs();
+    await installed.kubectl(["delete", "replicationjobs", "--all", "--timeout=120s"], { timeoutMs: 150_000 });
+    await installed.plugin("migrate", "web1", home.name, "--wait");
+    const written = await write(await running(first));
+    await home.powerOff();
+    await untilConsentNeeded();
+    await systemClock.sleep(15_000);
+    const { startTime } = (await installed.guest()).status ?? {};
+    await powerOn(home);
+    await waitFor(async () => (await installed.guest()).status?.startTime !== startTime, 180_000, "web1 to start");
+    assert.deepEqual(await records(home), written);
+    await installed.plugin("migrate", "web1", first.name, "--wait");
+    for (const { metadata, spec } of jobs)
+      await installed.apply({ kind: "ReplicationJob", metadata: { name: metadata.name }, spec });
   });
 
   it("after two failures in a row, and the status names the age of the copy", async () => {
@@ -164,12 +234,15 @@ describe("a guest on ZFS and btrfs starts from its newest data", { skip }, () =>
     await replicate();
   });
 
-  it("after a pool was lost on a living host", async () => {
+  it("or with consent from its copy, after a pool was lost on a living host", async () => {
     const { installed } = scene();
     const home = await running();
     const replicated = await write(home);
     const copied = await replicate();
     await home.run("umount", ["--lazy", "/srv/btrfs"]);
+    await untilConsentNeeded();
+    assert.equal(await running(), home);
+    await installed.plugin("consent", "web1");
     assert.deepEqual(await records(await running(home)), replicated);
     const { reason, ageOfDataSeconds = 0 } = await failoverFrom(home);
     assert.equal(reason, "DataMissing");

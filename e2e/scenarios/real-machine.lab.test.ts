@@ -4,7 +4,7 @@ import { after, before, describe, it } from "node:test";
 import { findCondition } from "../../crds/index.ts";
 import { ensureDebianGuest, type Lab, labUp, run, waitFor, whyNoLab } from "../lab/index.ts";
 import { Installed } from "../lab/installed/index.ts";
-import { STORAGES } from "./lab-volume.ts";
+import { fillBtrfs, STORAGES } from "./lab-volume.ts";
 import { atConsole } from "./serial-console.ts";
 
 const BOOT_MS = 600_000;
@@ -68,10 +68,9 @@ describe("real machines", { skip: whyNoLab() ?? false }, () => {
         intervalMs: 1_000,
       });
     const boot = await inGuest("cat /proc/sys/kernel/random/boot_id");
-    // Allocated without a write: all of the room in pieces of 256 MiB, then of 8 MiB. One small piece is given back.
-    const fill =
-      "n=0; for size in 256M 8M; do while fallocate -l $size $n.filler; do n=$((n + 1)); done; rm $n.filler; sync -f .; done";
-    await host.run("sh", ["-c", `cd /srv/btrfs; ${fill}; rm $((n - 1)).filler`], { timeoutMs: BOOT_MS });
+    await fillBtrfs(host, "256M 8M");
+    // One small piece is given back.
+    await host.run("sh", ["-c", "cd /srv/btrfs; rm $(ls *.filler | sort -n | tail -1)"]);
     // Each record has its sum in memory, taken before it is written.
     const record = "head -c 1048576 /dev/urandom >/tmp/r; md5sum </tmp/r >>/tmp/sums; cp /tmp/r /data/r$i; sync";
     await inGuest(`(sleep 2; for i in $(seq 10 49); do ${record}; done; touch /tmp/done) >/tmp/errors 2>&1 & true`);
