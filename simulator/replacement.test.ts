@@ -19,9 +19,9 @@ const AFTERWARDS = {
   ],
 };
 
-async function pair() {
+async function pair(guest = {}) {
   const host = { power: true, network: true };
-  const services = { vm101: { node: "n1", want: "started", volumes: 1, jobs: { n2: {} } } };
+  const services = { vm101: { node: "n1", want: "started", volumes: 1, jobs: { n2: {} }, ...guest } };
   const world = await World.make(
     parseScenario({
       setup: { nodes: { n1: host, n2: host }, services },
@@ -58,7 +58,7 @@ for (const [what, afterwards] of Object.entries(AFTERWARDS))
   });
 
 test("a host that is cut off during its forced removal keeps its vote while it has guests", async () => {
-  const { world, api, time, members } = await pair();
+  const { world, api, time, members } = await pair({ prefers_availability: true });
   world.inject({ op: "api.reach", nodes: ["n1"], controllers: false, up: false });
   await time.runUntil(50_000);
   change(world, CLUSTER_NODES, "n1", { spec: { removalPolicy: "Force", detach: { confirm: "n1" } } });

@@ -20,7 +20,13 @@ async function play(ops: Record<number, Op[]>, end_time: number, names = [servic
   };
   const all = { 1: names.map((name) => ({ op: "guest.set", service: name, stopTimeoutSeconds: 600 })), ...ops };
   const events = await simulate(
-    parseScenario({ setup, steps: Object.values(all), step_times: Object.keys(all).map(Number), end_time }),
+    parseScenario({
+      setup,
+      cluster: { transfer_network: true },
+      steps: Object.values(all),
+      step_times: Object.keys(all).map(Number),
+      end_time,
+    }),
   );
   assert.deepEqual(
     events.filter((event) => event.class === "violation"),

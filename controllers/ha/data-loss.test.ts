@@ -148,7 +148,10 @@ describe("the copies that a failover may use by default", () => {
       assert.equal(usable({ end, spec: { failoverPolicy: "PreferAvailability" } }), "n2,n3");
     }
     assert.equal(judged({ end: "Running", state: "Started" }).reason, "Copied");
-    assert.match(judged({ end: "Stopped", state: "Stopped" }).message, /may have stopped the guest in order: if n1 is lost/);
+    assert.match(
+      judged({ end: "Stopped", state: "Stopped" }).message,
+      /may have stopped the guest in order: if n1 is lost/,
+    );
   });
 
   it("are none while its host is up and its pool has failed, unless a user consents", () => {

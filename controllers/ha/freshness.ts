@@ -112,7 +112,8 @@ function exceededLimit(spec: HAResource["spec"], limits: Data, node: string, isU
   if (isLimitedByPause) return "older than onTargetFailure: Pause allows";
   if (consentCause === "HostIsUp") return `older than the disks on ${node}, which cannot be used at present`;
   if (consentCause === "Stopped") return `before the guest stopped on ${node}`;
-  if (consentCause === "Unobserved") return `older than the disks on ${node}, which may have stopped the guest in order`;
+  if (consentCause === "Unobserved")
+    return `older than the disks on ${node}, which may have stopped the guest in order`;
   const isDisposable = spec.failoverPolicy === "PreferAvailability";
   if (!isUpdated && !isDisposable) return "not updated by an active ReplicationJob";
   if (spec.maxDataAgeSeconds !== undefined) return "older than spec.maxDataAgeSeconds allows";

@@ -62,12 +62,16 @@ export function observationOf(
     return owner === node && requested === "Started" && withoutHa === undefined;
   };
   const maySend = (node: string) => named(view.nodes, node)?.member === true && !silent.has(node);
-  const mayTake = (guest: string) => (node: string) => {
+  const staying = Object.keys(view.nodes).filter((node) => takesGuests(view, node));
+  // A failover uses a node that is being removed if no other is left.
+  const isLastResort = (node: string) => staying.length === 0 && maySend(node) && !named(view.nodes, node)?.maintenance;
+  const mayTake = (guest: string, isLost: boolean) => (node: string) => {
     const { strict, nodes = {} } = preference.get(guest) ?? {};
     if (named(view.guests, guest)?.unfitNodes?.includes(node)) return false;
     const partners = [guest, ...(together.get(guest) ?? [])].flatMap((member) => apart.get(member) ?? []);
     if (partners.some((partner) => occupies(partner, node))) return false;
-    return takesGuests(view, node) && (strict !== true || named(nodes, node) !== undefined);
+    const takes = takesGuests(view, node) || (isLost && isLastResort(node));
+    return takes && (strict !== true || named(nodes, node) !== undefined);
   };
   const remark = restoreRemark(objects.cluster);
   return (name, node) => {
@@ -81,7 +85,14 @@ export function observationOf(
     // A guest that has never had disks needs no copy yet, so it gets no condition Fresh.
     const data = (guest !== undefined && hadDisks(guest) && named(view.guests, name)) || {};
     const fresh: GuestObservation["fresh"] = (resource, record) =>
-      freshness(resource, record, data, mayTake(name), updatedNodes(jobs.get(name) ?? []), maySend);
+      freshness(
+        resource,
+        record,
+        data,
+        mayTake(name, record.state === "Recovery"),
+        updatedNodes(jobs.get(name) ?? []),
+        maySend,
+      );
     const waits = named(view.nodes, node)?.isAwaited && coldStartRemark(node, objects.cluster.metadata.namespace);
     return { guest, runsOn, heard, lost, remark: remark || waits || "", fresh };
   };

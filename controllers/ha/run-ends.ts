@@ -1,5 +1,11 @@
 /** Reads from the nodes' Leases how a guest's last run ended, and which hosts are absent since a cold start. Pure. */
-import { MEMBERSHIP_ANNOTATION, nodeOfLease, parseNodeMembership, parseUnseen, parseVanished } from "../../crds/index.ts";
+import {
+  MEMBERSHIP_ANNOTATION,
+  nodeOfLease,
+  parseNodeMembership,
+  parseUnseen,
+  parseVanished,
+} from "../../crds/index.ts";
 import type { Lease } from "../../lib/kube/index.ts";
 import { onceForEach } from "../../lib/memo.ts";
 import { named } from "../../lib/named.ts";

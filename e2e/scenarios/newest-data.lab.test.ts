@@ -160,7 +160,11 @@ describe("a guest on ZFS and btrfs starts from its newest data", { skip }, () =>
     const written = await write(home);
     const { startTime } = (await installed.guest()).status ?? {};
     await fillBtrfs(home, "256M 8M 128K");
-    await installed.inGuest(home, "web1", `(sleep 2; dd if=/dev/urandom of=${DISK} bs=64k seek=1 conv=fsync) >/dev/null 2>&1 & true`);
+    await installed.inGuest(
+      home,
+      "web1",
+      `(sleep 2; dd if=/dev/urandom of=${DISK} bs=64k seek=1 conv=fsync) >/dev/null 2>&1 & true`,
+    );
     await untilConsentNeeded();
     assert.equal(findCondition(await installed.guest(), "Ready")?.reason, "NoSpace");
     await systemClock.sleep(15_000);

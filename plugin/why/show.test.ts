@@ -211,10 +211,7 @@ n3     Online   -          none      only when no node of group first-two can ta
       return /^n2 .*; (.*)$/m.exec(why({ ...view, resources, nowMs: NOW + 60_000 }))?.[1];
     };
     assert.equal(ofN2(120), undefined);
-    assert.equal(
-      ofN2(60),
-      "its copy would lose more than HA accepts by itself, so only with your consent",
-    );
+    assert.equal(ofN2(60), "its copy would lose more than HA accepts by itself, so only with your consent");
     assert.equal(ofN2(120, false), "volume root is not replicated, so it cannot start there");
   });
 

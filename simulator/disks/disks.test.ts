@@ -21,6 +21,8 @@ const maintenance = (node, enable) => ({ op: "maintenance", node, enable });
 const restart = { op: "leader.crash", seconds: 1, standby: false };
 const daily = { schedule: "daily" };
 const both = { node2: daily, node3: daily };
+const disposable = { prefers_availability: true };
+const consent = { op: "service.consent", service };
 const preferred = { groups: { g: { nodes: { node1: 3, node2: 2, node3: 1 } } }, group: "g" };
 
 /**
@@ -29,6 +31,7 @@ const preferred = { groups: { g: { nodes: { node1: 3, node2: 2, node3: 1 } } }, 
  */
 const HISTORIES = {
   "a stopped guest starts from its own node, which was off in between": {
+    guest: disposable,
     steps: {
       30: link("node2", { up: false }),
       50: want("stopped"),
@@ -42,6 +45,7 @@ const HISTORIES = {
     defect: "starts-any-data",
   },
   "a move of a stopped guest from a node without its newest data loses nothing": {
+    guest: disposable,
     jobs: both,
     steps: {
       25: run("node2"),
@@ -118,7 +122,8 @@ const HISTORIES = {
     ends: "node3",
     lost: 21,
   },
-  "the disk that a move leaves behind is used when the target dies": {
+  "the disk that a move leaves behind is used for a disposable guest when the target dies": {
+    guest: disposable,
     jobs: {},
     steps: { 50: move("node2"), 70: power("node2", false) },
     ends: "node1",
@@ -142,6 +147,7 @@ const HISTORIES = {
     long: true,
   },
   "the node that got the last difference goes before one whose job ran later": {
+    guest: disposable,
     jobs: both,
     steps: { 30: run("node2"), 35: link("node2", { up: false }), 45: ring("node1", false) },
     ends: "node3",
@@ -162,18 +168,17 @@ const HISTORIES = {
     lost: 60,
     defect: "copy-seems-newer",
   },
-  "a guest goes on from its copy when the pool of its living host is lost": {
-    steps: { 40: run("node2"), 45: { op: "pool.lose", node: "node1" } },
+  "a guest continues from its copy with consent when the pool of its living host is lost": {
+    steps: { 40: run("node2"), 45: { op: "pool.lose", node: "node1" }, 130: consent },
     ends: "node2",
     lost: 6,
-    settles: 110,
   },
   "the copy stays when its job is deleted after the pool came back empty": {
     guest: { max_data_age: 5 },
     steps: {
       45: { op: "pool.mend", node: "node1", empty: true },
       60: { op: "job.delete", service, target: "node2" },
-      80: { op: "service.consent", service },
+      80: consent,
     },
     ends: "node2",
     lost: 45,
@@ -201,8 +206,9 @@ const HISTORIES = {
     ends: "node2",
     lost: 100,
   },
-  "a full pool is left": {
+  "a disposable guest leaves a full pool": {
     long: true,
+    guest: disposable,
     steps: { 40: run("node2"), 45: { op: "pool.fill", node: "node1" } },
     ends: "node2",
     lost: 6,
@@ -236,12 +242,13 @@ const HISTORIES = {
     lost: 0,
     branches: 0,
   },
-  "a copy that has outlived its job is used when the host dies": {
+  "a copy that has outlived its job is used with consent when the host dies": {
     long: true,
     steps: {
       30: run("node2"),
       35: { op: "job.delete", service, target: "node2", keep: true },
       50: power("node1", false),
+      80: consent,
     },
     ends: "node2",
     lost: 21,
@@ -250,7 +257,7 @@ const HISTORIES = {
     long: true,
 
     jobs: { node2: { interval: 5 } },
-    guest: { max_data_age: 20 },
+    guest: { ...disposable, max_data_age: 20 },
     steps: { 45: { op: "pool.lose", node: "node1" } },
     ends: "node2",
     lost: 6,
@@ -273,7 +280,7 @@ const HISTORIES = {
       30: link("node2", { up: false }),
       31: ring("node1", false),
       90: power("node1", false),
-      130: { op: "service.consent", service },
+      130: consent,
     },
     ends: "node2",
     lost: 66,
@@ -287,7 +294,7 @@ const HISTORIES = {
       31: { op: "api.reach", up: false, controllers: false },
       120: power("node1", false),
       130: { op: "api.reach", up: true },
-      190: { op: "service.consent", service },
+      190: consent,
     },
     ends: "node2",
     lost: 96,
@@ -301,7 +308,7 @@ const HISTORIES = {
       100: power("node1", false),
       120: { op: "network.partition", cells: { node1: "a", node2: "a", node3: "a" } },
       121: { op: "api.reach", nodes: ["node2"], up: true },
-      170: { op: "service.consent", service },
+      170: consent,
     },
     ends: "node3",
     lost: 76,
@@ -331,7 +338,7 @@ const HISTORIES = {
       30: link("node2", { up: false }),
       80: power("node1", false),
       105: restart,
-      150: { op: "service.consent", service },
+      150: consent,
     },
     ends: "node2",
     lost: 56,

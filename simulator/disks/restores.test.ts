@@ -29,6 +29,9 @@ const restore = { op: "store.restore" };
 const DAILY = { jobs: { node2: { schedule: "daily" } } };
 const MOVED = { 20: { op: "store.backup" }, 22: { op: "service.move", service, target: "node2", mode: "live" } };
 
+/** It prefers availability, so that a wrong choice of data shows as a loss instead of a wait. */
+const MACHINE = { node: "node1", want: "started", machine: true, volumes: 1, prefers_availability: true };
+
 /** A machine begins on node1, and the steps are by virtual second. Two hosts get a QDevice. */
 function worldOf({ hosts = THREE, guest = DAILY, steps, until, protection = false }, defect?: string) {
   return makeWorld(
@@ -38,7 +41,7 @@ function worldOf({ hosts = THREE, guest = DAILY, steps, until, protection = fals
       cluster: { transfer_network: true, qdevice: hosts.length === 2, protection },
       setup: {
         nodes: Object.fromEntries(hosts.map((name) => [name, { power: true, network: true }])),
-        services: { [service]: { node: "node1", want: "started", machine: true, volumes: 1, ...guest } },
+        services: { [service]: { ...MACHINE, ...guest } },
       },
       steps: Object.values(steps).map((ops) => [ops].flat(2)),
       step_times: Object.keys(steps).map(Number),

@@ -32,7 +32,11 @@ const mirrored = { nodes: { node1: a, node2: a, node3: a, b1: b, b2: b }, guest:
 const siteIsLost = { 45: [sitePower("a", false), pool("lose", "node1")], 48: promote("b", true) };
 const afterLastMirrorRun = (kept) => kept.filter((record) => record > 35 && record < 45).length;
 
-const siteReturns = { ...siteIsLost, 55: [sitePower("a", true), power("node1")] };
+const siteReturns = {
+  ...siteIsLost,
+  55: [sitePower("a", true), power("node1")],
+  62: { op: "node.confirm-off", node: "node1" },
+};
 
 test("a demotion keeps the clones that have the last writes of a site", async () => {
   assert.equal(afterLastMirrorRun((await play(siteReturns, 80, mirrored)).kept), 2);

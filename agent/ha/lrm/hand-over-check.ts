@@ -13,7 +13,7 @@ const ASKS_EVERY_MS = 2_000;
 /** Finds the guests that a host without quorum must not stop, because they could not start on another host. */
 export class HandOverCheck {
   readonly #options: HandOverCheckOptions;
-  /** By guest: whether a target could receive its last writes when it was last asked, and when to ask again. */
+  /** By guest and members: whether a target could receive its last writes when it was last asked, and when to ask again. */
   #answers = new Map<string, { canSend?: boolean; nextAt: number }>();
   #announced = "";
 
@@ -50,11 +50,12 @@ export class HandOverCheck {
 
   #canSend(guest: Guest): boolean | undefined {
     const { clock, replication, members } = this.#options;
-    const answer = this.#answers.getOrInsert(guest.metadata.name, { nextAt: 0 });
+    // The members are cut off together with this host, so their copies are of no use.
+    const cutOff = members();
+    const answer = this.#answers.getOrInsert(`${guest.metadata.name} ${cutOff}`, { nextAt: 0 });
     if (clock.elapsedMs() >= answer.nextAt) {
       answer.nextAt = Infinity;
-      // The members are cut off together with this host, so their copies are of no use.
-      void replication.canSendLastWrites(guest, members()).then((canSend) => {
+      void replication.canSendLastWrites(guest, cutOff).then((canSend) => {
         Object.assign(answer, { canSend, nextAt: clock.elapsedMs() + ASKS_EVERY_MS });
       });
     }
