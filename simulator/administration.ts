@@ -27,6 +27,8 @@ const service = (op: Op): string => String(op.service);
 
 const COMMANDS: Readonly<Record<string, Command>> = {
   delay: () => undefined,
+  /** With `early`, the later steps follow as soon as the cluster is healthy. */
+  "cluster.healthy": () => undefined,
   maintenance: (op, world) =>
     change(world, CLUSTER_NODES, String(op.node), {
       spec: { availability: op.enable === false ? "Active" : "Maintenance" },

@@ -16,9 +16,11 @@ import {
   GUESTS,
   type Guest,
   HA_GROUPS,
+  HA_POLICIES,
   HA_RESOURCES,
   HA_RULES,
   type HAGroup,
+  type HAPolicy,
   type HAResource,
   type HARule,
   MANAGERS,
@@ -106,9 +108,13 @@ export function declaredService(scenario: Scenario, id: string, service: Scenari
   };
   const labels = labelsBy(scenario.rules, (rule) => ((rule.guests as string[]).includes(id) ? "yes" : undefined));
   const { jobs, policy } = service;
+  const guestSelector = { matchLabels: { [POLICY_LABEL]: id } };
+  const underHa = service.ha_policy
+    ? declare(HA_POLICIES, id, { guestSelector, ...resourceSpec(service) } as Spec<HAPolicy>)
+    : declare(HA_RESOURCES, id, resourceSpec(service));
   return [
-    declare(GUESTS, id, guest, { ...labels, ...(policy && { [POLICY_LABEL]: id }) }),
-    ...(strategy === undefined ? [declare(HA_RESOURCES, id, resourceSpec(service))] : []),
+    declare(GUESTS, id, guest, { ...labels, ...((policy || service.ha_policy) && guestSelector.matchLabels) }),
+    ...(strategy === undefined ? [underHa] : []),
     ...Object.entries(jobs).map(([to, job]) => declare(REPLICATION_JOBS, jobName(id, to), jobSpec(id, to, job))),
     ...(policy === undefined ? [] : [declare(REPLICATION_POLICIES, id, policySpec(id, policy))]),
   ];

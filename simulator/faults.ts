@@ -104,6 +104,12 @@ const FAULTS: Readonly<Record<string, Fault>> = {
   "watchdog.gone": (op, world) => {
     world.host(node(op)).device.isGone = true;
   },
+  "system-disk.fill": (op, world) => {
+    world.host(node(op)).disk.isFull = true;
+  },
+  "system-disk.mend": (op, world) => {
+    world.host(node(op)).disk.isFull = false;
+  },
   "clock.step": (op, world) => {
     world.host(node(op)).wallOffset += Number(op.seconds) * 1000;
   },
@@ -152,6 +158,7 @@ const FAULTS: Readonly<Record<string, Fault>> = {
 
 function mend(host: SimulatedNode, world: Stage): void {
   host.link.mend();
+  host.disk.isFull = false;
   host.device.isBroken = false;
   host.device.isGone = false;
   world.fenceDevices.working.add(host.name);

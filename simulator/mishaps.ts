@@ -12,7 +12,7 @@ import {
 } from "../crds/index.ts";
 import { LEASES, leaseTerm, NAMESPACES } from "../lib/kube/index.ts";
 import { administer, change, create, remove } from "./administration.ts";
-import { CLUSTER, type Declared, declaredObjects, NAMESPACE, RELEASE } from "./cluster-objects.ts";
+import { CLUSTER, type Declared, declaredObjects, declaredService, NAMESPACE, RELEASE } from "./cluster-objects.ts";
 import type { Op } from "./scenario.ts";
 import type { Stage } from "./stage.ts";
 
@@ -42,6 +42,16 @@ const MISHAPS: Readonly<Record<string, Mishap>> = {
       for (const { type, object } of gone) applyAgain(world, { type, object });
       if (op.adopt_after !== undefined) world.time.after(Number(op.adopt_after) * 1000, adopt);
     });
+  },
+  /** Applies the original manifests of a guest, its HAResource, its jobs and its policies again. */
+  "guest.apply": ({ service }, world) => {
+    for (const declared of manifestsOf(String(service), world)) applyAgain(world, declared);
+  },
+  /** Mistypes the values of all labels of the Guest or, without `wrong`, corrects them. */
+  "guest.label": ({ service, wrong }, world) => {
+    const own = manifestsOf(String(service), world)[0]?.object.metadata.labels ?? {};
+    const labels = wrong === true ? Object.fromEntries(Object.keys(own).map((key) => [key, "typo"])) : own;
+    change(world, GUESTS, String(service), { metadata: { labels } });
   },
   /** Confirms that a recreated Cluster may take over the running hosts, as `kubectl quorate adopt` does. */
   "cluster.adopt": (_op, world) => {
@@ -122,6 +132,12 @@ export function mishap(op: Op, world: Stage): boolean {
 /** Sets the annotation that the admission policy requires before a Cluster in use is deleted. */
 function consent(world: Stage): void {
   change(world, CLUSTERS, CLUSTER, { metadata: { annotations: { "quorate.dev/allow-deletion": CLUSTER } } });
+}
+
+/** The Guest and the objects that belong to it. */
+function manifestsOf(name: string, { scenario }: Stage): Declared[] {
+  const service = scenario.services[name];
+  return service === undefined ? [] : declaredService(scenario, name, service);
 }
 
 /** Creates the object or updates its spec, as `kubectl apply` does. */

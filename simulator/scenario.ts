@@ -27,6 +27,10 @@ export interface ScenarioJob {
   /** `intervalSeconds` of the ReplicationJob or Mirror. */
   readonly interval?: number;
   readonly count?: number;
+  /** `removalDelaySeconds` of the ReplicationPolicy. Defaults to 10. */
+  readonly removal_delay?: number;
+  /** `maxDataAgeSeconds` of the ReplicationPolicy. */
+  readonly max_data_age?: number;
   /** The job is synchronous, with this `onTargetFailure`. */
   readonly synchronous?: "Continue" | "Pause";
 }
@@ -36,6 +40,8 @@ export interface ScenarioService {
   readonly want: Want;
   /** If set, the guest has no HAResource. */
   readonly run_strategy?: "Always" | "Manual";
+  /** An HAPolicy selects the guest by a label, and creates its HAResource. The guest must have disks. */
+  readonly ha_policy?: true;
   readonly migration_policy?: "LiveOnly" | "Restart";
   readonly max_restart: number;
   readonly max_relocate: number;
@@ -294,6 +300,7 @@ export function parseService(service: Json): ScenarioService {
     failback: service.failback !== false && service.failback !== 0 && service.failback !== "0",
     priority: number(service.priority, 0),
     ...(service.machine === true && { machine: true }),
+    ...(service.ha_policy === true && { ha_policy: true }),
     ...(service.hot_plug === true && { hot_plug: true }),
     ...(service.prefers_availability === true && { prefers_availability: true }),
     volumes: number(service.volumes, 0),

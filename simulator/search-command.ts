@@ -18,6 +18,7 @@ const USAGE = `usage: quorate search [--faults N | --minutes M] [--seed S] [--di
 
 Plays random histories of faults and commands on the shipped code, in virtual time, and checks its guarantees after each
 step: for example, that no guest runs twice or starts from old data unnoticed. It continues after a violation.
+Every second world is ordinary: it has default settings, and one fault or one administrator's action at a time.
 
   --faults N    how many faults [10000]
   --minutes M   for how long instead
@@ -166,13 +167,13 @@ function verdictTable({ verdicts, totals: { starts, exemptStarts } }: Counts): s
 }
 
 function closing(
-  { totals: { faults, worlds }, found }: SearchResult,
+  { totals: { faults, worlds, ordinary }, found }: SearchResult,
   { seed, defect }: SearchRequest,
   milliseconds: number,
 ): string {
   const planted = defect === undefined ? "" : ` with defect ${defect}`;
   const end = found.map(({ name, violation }) => `${violation.kind} in world ${name}`).join(", ") || "no violation";
-  return `search: ${faults} faults in ${worlds} worlds of seed ${seed}${planted} in ${(milliseconds / 1000).toFixed(1)} s, ${rate(faults, milliseconds)}: ${end}\n`;
+  return `search: ${faults} faults in ${worlds} worlds (${ordinary} ordinary) of seed ${seed}${planted} in ${(milliseconds / 1000).toFixed(1)} s, ${rate(faults, milliseconds)}: ${end}\n`;
 }
 
 function rate(faults: number, milliseconds: number): string {

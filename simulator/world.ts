@@ -22,6 +22,7 @@ import { Disks } from "./disks/disks.ts";
 import { Health } from "./disks/health.ts";
 import { hasDisks, withDefaults } from "./disks/objects.ts";
 import { operateOnDisks } from "./disks/operations.ts";
+import { KNOWN_MS } from "./exemption-causes.ts";
 import { befall } from "./faults.ts";
 import { collectGarbage } from "./garbage-collector.ts";
 import { Guests } from "./guests.ts";
@@ -230,6 +231,8 @@ export class World implements Stage {
 
   /** Whether every guest that should run does, and all are bound to healthy hosts other than the faulty `op.node`. */
   hasRecovered(op: Op): boolean {
+    if (op.op === "cluster.healthy")
+      return this.isWell && this.invariants.areUp && this.names.every((name) => this.#health.isKnown(name, KNOWN_MS));
     const { node } = this.#roles.resolve(op);
     const bound = this.api.all(GUESTS).flatMap(({ status }) => status?.nodeName ?? []);
     return this.invariants.areUp && bound.every((host) => host !== node && this.#health.isKnown(host, 0));

@@ -56,7 +56,8 @@ export function policySpec(guest: string, policy: ScenarioJob): ReplicationPolic
     guestSelector: { matchLabels: { [POLICY_LABEL]: guest } },
     targets: { count: policy.count ?? 1 },
     ...settings(policy),
-    removalDelaySeconds: 10,
+    removalDelaySeconds: policy.removal_delay ?? 10,
+    ...(policy.max_data_age !== undefined && { maxDataAgeSeconds: policy.max_data_age }),
   };
 }
 

@@ -55,6 +55,14 @@ const OPERATIONS: Readonly<Record<string, (op: Op, world: Stage) => void>> = {
     if (op.keep === true) change(world, REPLICATION_JOBS, job(op), { spec: { removalPolicy: "Keep" } });
     remove(world, REPLICATION_JOBS, job(op));
   },
+  /** Suspends the guest's ReplicationPolicy or all its jobs. With `suspend: false`, resumes them. */
+  "job.suspend": (op, world) => {
+    const patch = { spec: { suspend: op.suspend !== false } };
+    if (world.api.peek(REPLICATION_POLICIES, { namespace: NAMESPACE, name: guest(op) }))
+      return change(world, REPLICATION_POLICIES, guest(op), patch);
+    for (const { metadata, spec } of world.api.all(REPLICATION_JOBS))
+      if (spec.guestName === guest(op)) change(world, REPLICATION_JOBS, metadata.name, patch);
+  },
   "policy.delete": (op, world) => remove(world, REPLICATION_POLICIES, guest(op)),
   "policy.unselect": (op, world) =>
     change(world, GUESTS, guest(op), { metadata: { labels: { [POLICY_LABEL]: null } } }),

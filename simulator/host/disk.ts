@@ -1,7 +1,10 @@
 import type { WriteOptions } from "../../agent/host/index.ts";
+import { QuorateError } from "../../lib/errors.ts";
 
 /** The files of a simulated host. What is below /run is gone with each boot. */
 export class Disk {
+  /** The system disk has no space left. /run is in memory, and still has. */
+  isFull = false;
   readonly #files = new Map<string, Buffer>();
   readonly #links = new Map<string, string>();
   readonly #folders = new Set<string>(["/dev/watchdog0"]);
@@ -11,6 +14,10 @@ export class Disk {
   }
 
   write(path: string, data: string | Uint8Array, { backup }: Pick<WriteOptions, "backup"> = {}): void {
+    if (this.isFull && !path.startsWith("/run/")) {
+      const cause = Object.assign(new Error("ENOSPC: no space left on device"), { code: "ENOSPC" });
+      throw new QuorateError("FileNotWritten", `${path} could not be replaced: ${cause.message}`, { cause });
+    }
     const before = this.#files.get(path);
     if (backup !== undefined && before !== undefined) this.#files.set(backup, before);
     this.#files.set(path, Buffer.from(data as string));

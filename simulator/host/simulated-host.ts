@@ -24,6 +24,7 @@ import { FENCE_AGENT, type FenceDevices } from "./fence-device.ts";
 const CONF = "/etc/corosync/corosync.conf";
 /** The simulated output of `stat -f`: the number of free blocks, and their size. */
 const FREE_BLOCKS = "1000000 4096";
+const NO_FREE_BLOCKS = "0 4096";
 const COROSYNC_UNIT = "corosync.service";
 
 /** A systemd unit with simulated behaviour. */
@@ -140,6 +141,7 @@ export class SimulatedHost implements Host {
         disk.remove(args.at(-1) ?? "");
         return {};
       case "stat":
+        if (args[0] === "-f" && disk.isFull) return { stdout: NO_FREE_BLOCKS };
         return { stdout: args[0] === "-f" ? FREE_BLOCKS : `${imageBytes(disk, args.at(-1) ?? "")}` };
       default:
         return {};

@@ -104,6 +104,10 @@ function placeOf({ racks, hasSites }: Plan, node: string): object {
   return { ...(rack !== undefined && { rack }), ...(hasSites && { site: node[0] }) };
 }
 
+export function isOrdinary({ cluster }: Plan): boolean {
+  return cluster.ordinary === true;
+}
+
 export function scenarioOf(plan: Plan): Scenario {
   return parseScenario(scenarioFile(plan, "random", ""));
 }

@@ -2,7 +2,7 @@
 import type { Verdicts } from "../judge.ts";
 import { makeWorld } from "../make-world.ts";
 import { addCounts, type PairCounts } from "../sites/overlaps.ts";
-import { countFaults, type Plan, scenarioOf } from "./plan.ts";
+import { countFaults, isOrdinary, type Plan, scenarioOf } from "./plan.ts";
 
 export interface Violation {
   readonly kind: string;
@@ -14,7 +14,7 @@ export interface Violation {
 }
 
 export interface Counts {
-  readonly totals: { worlds: number; faults: number; starts: number; exemptStarts: number };
+  readonly totals: { worlds: number; ordinary: number; faults: number; starts: number; exemptStarts: number };
   readonly verdicts: Verdicts;
   readonly overlaps: PairCounts;
 }
@@ -31,8 +31,7 @@ export type Player = (plan: Plan) => Promise<Outcome>;
 export async function play(plan: Plan): Promise<Outcome> {
   // Capture no stack traces: injected faults make many simulated requests throw, and each trace is expensive.
   Error.stackTraceLimit = 0;
-  const totals = { worlds: 1, faults: countFaults(plan), starts: 0, exemptStarts: 0 };
-  const outcome: Outcome = { totals, verdicts: {}, overlaps: {}, changes: 0 };
+  const outcome = emptyOutcome(plan);
   try {
     const world = await makeWorld(scenarioOf(plan));
     await world.run({ untilViolation: true });
@@ -40,7 +39,7 @@ export async function play(plan: Plan): Promise<Outcome> {
     if ("overlaps" in world) addCounts(outcome.overlaps, world.overlaps.counts);
     for (const { judge } of "clusters" in world ? world.clusters.values() : [world]) {
       addCounts(outcome.verdicts, judge.verdicts);
-      addCounts(totals, { starts: judge.starts, exemptStarts: judge.exemptStarts.size });
+      addCounts(outcome.totals, { starts: judge.starts, exemptStarts: judge.exemptStarts.size });
     }
     if (world.recorder.violation === undefined) return outcome;
     const { i: _i, t, actor: _actor, class: _class, kind, subject = "", ...details } = world.recorder.violation;
@@ -49,6 +48,12 @@ export async function play(plan: Plan): Promise<Outcome> {
   } catch (thrown) {
     return { ...outcome, violation: exception(thrown) };
   }
+}
+
+export function emptyOutcome(plan: Plan): Outcome {
+  const ordinary = Number(isOrdinary(plan));
+  const totals = { worlds: 1, ordinary, faults: countFaults(plan), starts: 0, exemptStarts: 0 };
+  return { totals, verdicts: {}, overlaps: {}, changes: 0 };
 }
 
 export function exception(thrown: unknown): Violation {

@@ -80,8 +80,8 @@ test("the players share the worlds, continue after a finding, and shrink only th
     found.map(({ name, plan }) => [name, plan.history.length === 0]),
     [
       ["cluster-1-0", true],
+      ["ordinary-cluster-1-0", false],
       ["cluster-1-1", false],
-      ["cluster-1-2", false],
     ],
   );
   assert.deepEqual([used.size, verdicts], [2, { "leak violated": 3 }]);
@@ -141,7 +141,10 @@ test("the command prints and saves a violation, and sets its exit code", () => {
   try {
     const clean = quorate("search", "--faults", "1", "--seed", "4", "--jobs", "1", "--out", out);
     assert.equal(clean.status, 0, clean.stderr);
-    assert.match(clean.stdout, /^search: \d+ faults in \d+ worlds of seed 4 in .* faults\/s: no violation$/m);
+    assert.match(
+      clean.stdout,
+      /^search: \d+ faults in \d+ worlds \(\d+ ordinary\) of seed 4 in .* faults\/s: no violation$/m,
+    );
     assert.match(clean.stdout, /^guest\.runs-twice +[1-9]\d* +0$/m);
     assert.deepEqual(readdirSync(out), []);
 

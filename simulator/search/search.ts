@@ -8,6 +8,7 @@ import { SITE_DEFECTS } from "../sites/defects.ts";
 import { addCounts } from "../sites/overlaps.ts";
 import { SYNC_DEFECTS } from "../sync/defects.ts";
 import { crashPlans } from "./crashes.ts";
+import { ordinaryPlan } from "./ordinary.ts";
 import type { Plan } from "./plan.ts";
 import { type Counts, type Player, play, type Violation } from "./play.ts";
 import { shrink } from "./shrink.ts";
@@ -48,7 +49,7 @@ export async function search(options: SearchOptions): Promise<SearchResult> {
   const { seed, seconds = Infinity, defect, kinds = [kindFor(defect)], crashes, players = [play] } = options;
   const deadline = systemClock.elapsedMs() + seconds * 1000;
   const isLate = () => systemClock.elapsedMs() >= deadline;
-  const totals = { worlds: 0, faults: 0, starts: 0, exemptStarts: 0 };
+  const totals = { worlds: 0, ordinary: 0, faults: 0, starts: 0, exemptStarts: 0 };
   const result: SearchResult = { totals, verdicts: {}, overlaps: {}, found: [] };
   const plans = crashes ? (await crashPlans(players[0] ?? play, seed, crashes)).values() : randomPlans(kinds, seed);
   const work = async (player: Player) => {
@@ -80,7 +81,10 @@ export function kindFor(defect = ""): Kind {
 
 function* randomPlans(kinds: readonly Kind[], seed: number): Generator<[string, Plan]> {
   for (let index = 0; ; index += 1)
-    for (const kind of kinds) yield [`${kind}-${seed}-${index}`, randomPlan(kind, seed, index)];
+    for (const kind of kinds) {
+      yield [`${kind}-${seed}-${index}`, randomPlan(kind, seed, index)];
+      yield [`ordinary-${kind}-${seed}-${index}`, ordinaryPlan(kind, seed, index)];
+    }
 }
 
 async function smallest(found: Found, player: Player, isLate: () => boolean): Promise<Found> {

@@ -1,5 +1,5 @@
 /** Reduces a failing scenario to a smaller one that violates the same invariant. */
-import type { Plan, Timed } from "./plan.ts";
+import { isOrdinary, type Plan, type Timed } from "./plan.ts";
 
 /** Minimizes a scenario. @param fails whether a candidate still has the violation; called at most `budget` times */
 export async function shrink(world: Plan, fails: (world: Plan) => Promise<boolean>, budget: number): Promise<Plan> {
@@ -14,7 +14,8 @@ export async function shrink(world: Plan, fails: (world: Plan) => Promise<boolea
   };
   for (;;) {
     const before = best;
-    await shrinkHistory(best, accept);
+    if (isOrdinary(best)) while (await anyOf(fewerEpisodes(best), accept));
+    else await shrinkHistory(best, accept);
     for (const simpler of SIMPLER) while (await anyOf(simpler(best), accept));
     if (best === before || left <= 0) return best;
   }
@@ -37,6 +38,12 @@ async function shrinkHistory(world: Plan, accept: Accept): Promise<void> {
       else start += size;
     }
   }
+}
+
+/** An ordinary world loses only whole episodes. Without a repair or a wait, its faults would overlap. */
+function* fewerEpisodes(world: Plan): Generator<Plan> {
+  for (const episode of new Set(world.history.map(({ op }) => op.episode)))
+    yield { ...world, history: world.history.filter(({ op }) => op.episode !== episode) };
 }
 
 /** Generators of simpler variants of a failing scenario. The first that still fails is kept, and simplified again. */
@@ -71,7 +78,7 @@ const SIMPLER: readonly ((world: Plan) => Generator<Plan>)[] = [
     if (Object.keys(world.policy).length > 0) yield { ...world, policy: {} };
     for (const key of Object.keys(world.cluster)) {
       const { [key]: value, ...cluster } = world.cluster;
-      if (value) yield { ...world, cluster };
+      if (value && key !== "ordinary") yield { ...world, cluster };
     }
     for (const [id, service] of Object.entries(world.services)) {
       const plain = { node: service.node, want: "started" };

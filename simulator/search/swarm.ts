@@ -3,8 +3,6 @@
  * that recur interact in more ways than many that occur once.
  */
 import { Random } from "../random.ts";
-import { HOST_ROLES, STANDBY_ROLES } from "../roles.ts";
-import type { Op } from "../scenario.ts";
 import {
   AGENTS,
   COMMANDS,
@@ -19,7 +17,8 @@ import {
   SETTINGS,
 } from "./cluster-motifs.ts";
 import { COPIES, MIGRATIONS, PROTECTION, SESSIONS, STORAGE, STORAGE_MOVES } from "./disk-motifs.ts";
-import { duration, endOf, type Motif, type Step, shifted } from "./motif.ts";
+import { episodeOf } from "./episode.ts";
+import { duration, endOf, type Step, shifted } from "./motif.ts";
 import { overlapping } from "./overlapping.ts";
 import { BACKED_UP, FIRST_FAULT, type Plan, withHistory } from "./plan.ts";
 import { FEATURES, type Features, randomSetup } from "./setup.ts";
@@ -113,34 +112,5 @@ function jobsCutOff({ nodes, services }: Omit<Plan, "history">, until: number): 
   return others.flatMap((node): Step[] => [
     [BACKED_UP, { op: "transfer.link", node, up: false }],
     [until, { op: "transfer.link", node }],
-  ]);
-}
-
-/** Matches the scenario operations that are applied at whichever site is their guest's primary. */
-const FOLLOWS_GUEST = /^(service|guest|job|policy|snapshot|backup|drill|volume|operation|mirror)\./;
-
-interface Episode {
-  readonly random: Random;
-  readonly setup: Omit<Plan, "history">;
-  readonly episode: number;
-  readonly atStandby: boolean;
-}
-
-/** Generates one fault sequence for a random guest and host, biased toward the first guest and the host it is on. */
-function episodeOf(motif: Motif, { random, setup, episode, atStandby }: Episode): Step[] {
-  const guests = Object.keys(setup.services);
-  const service = random.pick(random.chance(0.6) ? guests.slice(0, 1) : guests);
-  const size = setup.nodes.filter((node) => node.startsWith("b") === atStandby).length;
-  const nodes = (atStandby ? STANDBY_ROLES : HOST_ROLES).slice(0, size);
-  const node = random.pick(random.chance(0.4) ? nodes.slice(0, 1) : nodes);
-  const addressed = (op: Op): Op => {
-    const needsSite = setup.hasSites && op.node === undefined && !FOLLOWS_GUEST.test(op.op);
-    const nested = ["ops", "soon", "ends"].flatMap((key) => (op[key] ? [[key, (op[key] as Op[]).map(addressed)]] : []));
-    const site = op.site ?? (atStandby ? "$standby" : "$primary");
-    return { ...op, service, ...(needsSite && { site }), ...Object.fromEntries(nested) };
-  };
-  return motif({ random, service, nodes, node }).map(([at, ...ops]) => [
-    at,
-    ...ops.map((op) => ({ ...addressed(op), episode })),
   ]);
 }

@@ -1,7 +1,7 @@
 /** Runs simulations in child processes. They fork the running script, so that no separate worker file is needed. */
 import { type ChildProcess, fork } from "node:child_process";
-import { countFaults, type Plan } from "./plan.ts";
-import { exception, type Outcome, play } from "./play.ts";
+import type { Plan } from "./plan.ts";
+import { emptyOutcome, exception, type Outcome, play } from "./play.ts";
 
 const AS_WORKER = "as-worker";
 
@@ -26,9 +26,8 @@ export class Worker {
       child.once("message", resolve).once("error", reject);
       child.once("exit", (code, signal) => {
         this.#child = undefined;
-        const totals = { worlds: 1, faults: countFaults(plan), starts: 0, exemptStarts: 0 };
         const violation = exception(`the process of this world ended with ${signal ?? `exit code ${code}`}`);
-        resolve({ totals, verdicts: {}, overlaps: {}, changes: 0, violation });
+        resolve({ ...emptyOutcome(plan), violation });
       });
       child.send(plan);
     }).finally(() => {
