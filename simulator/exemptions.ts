@@ -58,13 +58,13 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
     applies: missedShutdown,
   },
   "written-until-reset": {
-    rules: /^data\.(too-old|loss-not-shown)/,
+    rules: /^data\.(too-old|lost-without-consent|loss-not-shown)/,
     because: "the age of data is measured at the loss of the host, and the guest can write until the host is reset",
     see: "reference/ha.md#which-data-a-guest-starts-from",
     applies: (failure) => wasWrittenUntilReset(failure, 0),
   },
   "written-without-reset": {
-    rules: /^data\.(too-old|loss-not-shown)/,
+    rules: /^data\.(too-old|lost-without-consent|loss-not-shown)/,
     because: "the watchdog of its lost host did not fire, so the guest wrote until that host was powered off",
     see: "concepts/fencing.md#assumptions",
     isHarmful: true,

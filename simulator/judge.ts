@@ -10,7 +10,7 @@ import type { Stage } from "./stage.ts";
 export type Verdicts = Record<string, number>;
 
 /** The names of the invariants that a guest's start can violate. */
-const OF_START = /^(guest\.(runs-twice|started-without-lease)|data\.(not-newest|too-old|loss-not-shown))/;
+const OF_START = /^(guest\.(runs-twice|started-without-lease)|data\.(not-newest|too-old|los[st]-))/;
 
 /** The invariants that limit only a wait or a delay. Several faults at once can exceed any such limit. */
 const DEADLINES =

@@ -59,7 +59,9 @@ export async function main(args: string[]): Promise<void> {
       for (const worker of workers) worker.stop();
     });
     if (request.kinds?.includes("sites")) process.stdout.write(overlapTable(result.overlaps));
-    process.stdout.write(verdictTable(result) + closing(result, request, systemClock.elapsedMs() - from));
+    process.stdout.write(
+      verdictTable(result) + lossLine(result) + closing(result, request, systemClock.elapsedMs() - from),
+    );
     process.exitCode = result.found.length > 0 ? 1 : 0;
   } catch (thrown) {
     const error = classify(thrown);
@@ -164,6 +166,11 @@ function verdictTable({ verdicts, totals: { starts, exemptStarts } }: Counts): s
   });
   const judged = `${starts - exemptStarts} of ${starts} starts were judged without an exemption\n`;
   return [row("rule", "applied", "violated", "skipped"), ...rows, judged].join("\n");
+}
+
+function lossLine({ losses }: Counts): string {
+  const counts = Object.entries(losses).map(([justification, n]) => `${justification} ${n}`);
+  return counts.length === 0 ? "" : `losses by justification: ${counts.sort().join(", ")}\n`;
 }
 
 function closing(

@@ -5,6 +5,8 @@
  * - data.wrong-report: the DiskInventory of a healthy node differs from its pool.
  * - data.not-newest: a guest started without writes that a healthy node has.
  * - data.too-old: it lost more than `maxDataAgeSeconds`, and nobody consented. A guest without HA may lose nothing.
+ * - data.lost-without-consent: it lost writes that HA may not give up by itself. See loss-consent.ts.
+ * - data.stopped-to-wait: in an ordinary world, an agent ended a guest whose last writes it could not send.
  * - data.move-loses: a Migration succeeded, and its target lacks the last writes.
  * - data.resumed-without: a live migration or a storage move resumed a guest on disks that lack some of its writes.
  * - data.loss-not-shown: `lastFailover` understates the data loss.
@@ -49,10 +51,12 @@ import type { Health } from "./health.ts";
 import { heldBack } from "./held-back.ts";
 import { LastRuns } from "./last-runs.ts";
 import { LastWrites } from "./last-writes.ts";
+import { LossConsent, prefersAvailability } from "./loss-consent.ts";
 import type { Pool } from "./pool.ts";
 import { type Content, includes, missingSpan, numberOf } from "./records.ts";
 import { Removals } from "./removals.ts";
 import { pendingFailover, ShownLosses } from "./shown-losses.ts";
+import { stoppedToWait } from "./stopped-to-wait.ts";
 import { TrueReports } from "./true-reports.ts";
 
 interface Holder {
@@ -83,6 +87,7 @@ export class DataRules implements DiskObserver {
   readonly #runs: LastRuns;
   readonly #lastWrites: LastWrites;
   readonly #lateStart: LateStart;
+  readonly #consent: LossConsent;
   readonly #removals: Removals;
   readonly #migrated = new Set<string | undefined>();
   /** By `<guest>@<node>`. */
@@ -99,6 +104,7 @@ export class DataRules implements DiskObserver {
     this.#runs = new LastRuns(world, health);
     this.#lastWrites = new LastWrites(world, health, judge);
     this.#lateStart = new LateStart(world, health, judge);
+    this.#consent = new LossConsent(world, judge);
     this.losses = new ShownLosses(world, health, judge);
     this.#reports = new TrueReports(world, this.health);
     if (world.scenario.cluster.movesVolumes) this.#copies = new UsableCopies(world);
@@ -110,6 +116,7 @@ export class DataRules implements DiskObserver {
     this.losses.check();
     this.#requireCopies();
     for (const guest of this.#world.disks.writers.values()) {
+      this.#consent.check(guest);
       this.#lateStart.check(guest, this.#resource(guest), () => this.#usable(guest));
       for (const wrong of this.#reports.compare(guest)) this.#judge.check("data.wrong-report", guest.name, wrong);
       for (const late of heldBack(guest, this.#world, this.health))
@@ -176,6 +183,7 @@ export class DataRules implements DiskObserver {
     if (!isLoss) return;
     if (pauses && !isAccepted) this.#sync.losesWithPause(guest, node, content, predatesPause);
     this.#sync.loses(guest, node, content);
+    this.#consent.loses(guest, node, content, resource, late);
     // Record the data loss that the HAResource's `status.lastFailover` must report. That field shows only the age of
     // the copy that the guest started from, so expect no more, even if older writes were lost too.
     this.losses.add(name, node, Math.min(lostMs, (newest?.at ?? 0) - (content?.at ?? 0)), late);
@@ -226,10 +234,15 @@ export class DataRules implements DiskObserver {
   }
 
   stopped(guest: Writer, node: string): void {
-    this.#lastWrites.stopped(guest, node, this.#resource(guest));
+    const resource = this.#resource(guest);
+    this.#lastWrites.stopped(guest, node, resource);
+    if (this.#world.scenario.cluster.ordinary && !prefersAvailability(resource))
+      this.#judge.check("data.stopped-to-wait", guest.name, stoppedToWait(this.#world, node, this.#judge.ops));
   }
 
-  written({ type, before, after }: StoreWrite): void {
+  written(write: StoreWrite): void {
+    const { type, before, after } = write;
+    this.#consent.written(write);
     if (
       type.plural === GUESTS.plural &&
       after !== undefined &&
@@ -356,12 +369,15 @@ export class DataRules implements DiskObserver {
   /** Whether a node's data is recent enough to start the guest without a user's consent. Errs toward false. */
   #mayUse(guest: Writer, { node, content }: Holder): boolean {
     if (this.#world.nodes.get(node)?.isInMaintenance(this.#world.api)) return false;
-    const limit = limitMs(this.#resource(guest));
+    const resource = this.#resource(guest);
+    const hasAll = content === guest.newest && guest.run?.end === "stopped";
+    const promisedMs = hasAll || prefersAvailability(resource) ? Infinity : this.#consent.promisedMs(guest, node);
+    const limit = Math.min(limitMs(resource), promisedMs);
     const { lastNodeName = "" } = this.#guestStatus(guest) ?? {};
     if (content === guest.newest && node === lastNodeName) return true;
     if (this.#pauses(guest)) return false;
     const at = content?.at ?? 0;
-    if (limit === Infinity) return !this.#world.isFarBehindPeer(guest.name, at);
+    if (limitMs(resource) === Infinity && this.#world.isFarBehindPeer(guest.name, at)) return false;
     const ageMs = Math.min(this.#world.time.now - at, this.#runs.ageAtLoss(guest, lastNodeName, node, content));
     // The margin covers the rounding of snapshot times to seconds.
     return ageMs + 2000 < limit;

@@ -38,6 +38,17 @@ export interface Writer {
   /** When the guest last had two conflicting write histories, as after running twice, in virtual milliseconds. */
   divergedAt?: number;
   readonly restores: Restored[];
+  /** The guest's latest run. */
+  run?: Run;
+}
+
+/** The time from a guest's start, or its resumption after a live migration, to the next. */
+export interface Run {
+  readonly node: string;
+  /** Unset while the guest runs, and after it has crashed or was killed without a last write. */
+  end?: "stopped" | "host-vanished" | "pool-died" | undefined;
+  /** The cluster cannot rule out an orderly stop: the host was shutting down, or outlived its agent's last report. */
+  isDoubtful?: boolean;
 }
 
 export interface Restored {
@@ -335,6 +346,8 @@ export class Disks {
   setPool(node: string, state: PoolState, { isEmpty = false } = {}): void {
     const pools = this.poolsOf(node);
     const { guests } = this.#parts;
+    const isDead = state === "Missing" || state === "Suspended" || isEmpty;
+    for (const run of this.#runsOn(node)) run.end = isDead ? "pool-died" : undefined;
     if (state === "Missing" || isEmpty) {
       for (const pool of pools) this.observer?.loses(pool);
       for (const name of guests.runningOn(node)) if (this.writers.has(name)) guests.panic(name, node);
@@ -345,6 +358,18 @@ export class Disks {
       if (isEmpty) for (const held of [pool.volumes, pool.recoveryPoints, pool.clones]) held.clear();
       pool.state = state;
     }
+  }
+
+  /** Call it just before the host loses power. */
+  vanishes(node: string, isDoubtful: boolean): void {
+    for (const run of this.#runsOn(node)) Object.assign(run, { end: "host-vanished", isDoubtful });
+  }
+
+  #runsOn(node: string): Run[] {
+    const { guests } = this.#parts;
+    return [...this.writers.values()].flatMap(({ name, run }) =>
+      run?.node === node && (guests.runsOn(name, node) || guests.isHeld(name, node)) ? run : [],
+    );
   }
 
   /** Whether all the guest's disks exist on the node, in a pool that is neither missing nor suspended. */
@@ -368,6 +393,7 @@ export class Disks {
     const guest = this.writers.get(name);
     if (guest === undefined) return;
     this.observer?.starts(guest, node);
+    guest.run = { node };
     // A guest that starts paused does not write. What it lost was judged at this start, and must not count again.
     const data = this.sync.isHeld(name, node) ? this.opened(name, node).startable(guest.volumes) : undefined;
     if (data !== undefined) guest.newest = data.content;
@@ -378,6 +404,7 @@ export class Disks {
     const guest = this.writers.get(name);
     if (guest === undefined) return;
     this.observer?.resumes(guest, node);
+    guest.run = { node };
     this.#write(guest, node);
   }
 
@@ -386,6 +413,7 @@ export class Disks {
     const guest = this.writers.get(name);
     if (guest === undefined) return;
     this.#write(guest, node);
+    if (guest.run?.node === node) guest.run.end = "stopped";
     this.observer?.stopped(guest, node);
   }
 

@@ -169,7 +169,9 @@ export class SimulatedNode {
   /** Cuts the host's power, which kills all its processes and guests. */
   powerOff(): void {
     if (!this.power) return;
-    const { corosync, guests, name } = this.#parts;
+    const { corosync, disks, guests, name } = this.#parts;
+    const isUnreported = !(this.agentRuns && this.link.isGood) && corosync.membership(name).members.length > 1;
+    disks.vanishes(name, this.goesDown || isUnreported);
     this.killAgent();
     for (const process of this.#processes) process.kill();
     this.#processes = [];

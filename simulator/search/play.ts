@@ -17,6 +17,8 @@ export interface Counts {
   readonly totals: { worlds: number; ordinary: number; faults: number; starts: number; exemptStarts: number };
   readonly verdicts: Verdicts;
   readonly overlaps: PairCounts;
+  /** The starts that lacked writes, by their justification. */
+  readonly losses: Record<string, number>;
 }
 
 export interface Outcome extends Counts {
@@ -41,6 +43,8 @@ export async function play(plan: Plan): Promise<Outcome> {
       addCounts(outcome.verdicts, judge.verdicts);
       addCounts(outcome.totals, { starts: judge.starts, exemptStarts: judge.exemptStarts.size });
     }
+    for (const { kind, justification } of world.recorder.events)
+      if (kind === "data.loss") addCounts(outcome.losses, { [String(justification)]: 1 });
     if (world.recorder.violation === undefined) return outcome;
     const { i: _i, t, actor: _actor, class: _class, kind, subject = "", ...details } = world.recorder.violation;
     const text = `${kind} ${subject} ${JSON.stringify(details)}`;
@@ -53,7 +57,7 @@ export async function play(plan: Plan): Promise<Outcome> {
 export function emptyOutcome(plan: Plan): Outcome {
   const ordinary = Number(isOrdinary(plan));
   const totals = { worlds: 1, ordinary, faults: countFaults(plan), starts: 0, exemptStarts: 0 };
-  return { totals, verdicts: {}, overlaps: {}, changes: 0 };
+  return { totals, verdicts: {}, overlaps: {}, losses: {}, changes: 0 };
 }
 
 export function exception(thrown: unknown): Violation {

@@ -73,7 +73,7 @@ test("the players share the worlds, continue after a finding, and shrink only th
   const used = new Set();
   const players = [1, 2].map((id) => async () => {
     used.add(id);
-    return { totals: { worlds: 1, faults: 1 }, verdicts: { "leak violated": 1 }, overlaps: {}, violation };
+    return { totals: { worlds: 1, faults: 1 }, verdicts: { "leak violated": 1 }, overlaps: {}, losses: {}, violation };
   });
   const { found, verdicts } = await searchHere({ seed: 1, faults: 3, players });
   assert.deepEqual(

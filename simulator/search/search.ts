@@ -50,13 +50,13 @@ export async function search(options: SearchOptions): Promise<SearchResult> {
   const deadline = systemClock.elapsedMs() + seconds * 1000;
   const isLate = () => systemClock.elapsedMs() >= deadline;
   const totals = { worlds: 0, ordinary: 0, faults: 0, starts: 0, exemptStarts: 0 };
-  const result: SearchResult = { totals, verdicts: {}, overlaps: {}, found: [] };
+  const result: SearchResult = { totals, verdicts: {}, overlaps: {}, losses: {}, found: [] };
   const plans = crashes ? (await crashPlans(players[0] ?? play, seed, crashes)).values() : randomPlans(kinds, seed);
   const work = async (player: Player) => {
     for (const [name, given] of plans) {
       const plan = { ...given, ...(defect !== undefined && { defect }) };
       const { violation, ...counts } = await player(plan);
-      for (const key of ["totals", "verdicts", "overlaps"] as const) addCounts(result[key], counts[key]);
+      for (const key of ["totals", "verdicts", "overlaps", "losses"] as const) addCounts(result[key], counts[key]);
       options.onProgress?.(result);
       if (violation) {
         const isNew = result.found.every((earlier) => earlier.violation.kind !== violation.kind);

@@ -117,8 +117,9 @@ function randomDisks(random: Random, has: Features, others: readonly string[], i
     ...(isMachine && { machine: true, hot_plug: random.chance(0.7) }),
     ...(isMachine && random.chance(0.15) && { migration_policy: random.pick(["LiveOnly", "Restart"]) }),
     ...(has.ageLimits && random.chance(0.7) && { max_data_age: random.pick([10, 20, 45, 90]) }),
+    ...(random.chance(0.25) && { prefers_availability: true }),
     ...(random.chance(0.15)
-      ? { policy: { count: random.int(1, 2), ...job() } }
+      ? { policy: { count: random.int(1, 2), ...job(), ...(has.ageLimits && { max_data_age: random.pick([20, 90]) }) } }
       : { jobs: Object.fromEntries(jobs.map((target) => [target, job()])) }),
   };
 }
