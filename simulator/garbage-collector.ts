@@ -1,20 +1,25 @@
-/** Simulates the garbage collector of Kubernetes for the objects that a ClusterNode owns. */
-import { CLUSTER_NODES, DISK_INVENTORIES, RECOVERY_POINTS } from "../crds/index.ts";
+/** Simulates the garbage collector of Kubernetes for the objects that a ClusterNode or a ReplicationPolicy owns. */
+import { DISK_INVENTORIES, RECOVERY_POINTS, REPLICATION_JOBS } from "../crds/index.ts";
 import type { ResourceType } from "../lib/kube/index.ts";
 import { remove } from "./administration.ts";
 import type { StoreWrite } from "./api/memory-api.ts";
 import type { Stage } from "./stage.ts";
 
-const DEPENDENTS: readonly ResourceType[] = [DISK_INVENTORIES, RECOVERY_POINTS];
+/** By the owner's kind. */
+const DEPENDENTS: Readonly<Record<string, readonly ResourceType[]>> = {
+  ClusterNode: [DISK_INVENTORIES, RECOVERY_POINTS],
+  ReplicationPolicy: [REPLICATION_JOBS],
+};
 const DELAY_MS = 500;
 
 export function collectGarbage({ type, after }: StoreWrite, world: Stage): void {
-  if (type.kind !== CLUSTER_NODES.kind || after !== undefined) return;
+  const dependents = DEPENDENTS[type.kind];
+  if (dependents === undefined || after !== undefined) return;
   world.time.after(DELAY_MS, () => {
-    const owners = world.api.all(CLUSTER_NODES).map(({ metadata }) => metadata.uid);
-    for (const dependent of DEPENDENTS)
+    const owners = world.api.all(type).map(({ metadata }) => metadata.uid);
+    for (const dependent of dependents)
       for (const { metadata } of world.api.all(dependent))
-        if (metadata.ownerReferences?.every(({ uid }) => !owners.includes(uid)))
+        if (metadata.ownerReferences?.every(({ kind, uid }) => kind === type.kind && !owners.includes(uid)))
           remove(world, dependent, metadata.name);
   });
 }
