@@ -2,6 +2,7 @@
  * Mechanisms that all parts of the agent share: guest locks, loops, state files and status writes. Conflicting
  * operations on a guest never overlap, and state files are replaced atomically.
  */
+export { inUnits } from "./bytes.ts";
 export { KeyedMutex } from "./keyed-mutex.ts";
 export * from "./locks/index.ts";
 export { loop } from "./loop.ts";

@@ -1,10 +1,10 @@
 import { once } from "node:events";
 import type { Readable } from "node:stream";
 import { pipeline } from "node:stream/promises";
-import { inUnits } from "../../../lib/bytes.ts";
 import type { Clock } from "../../../lib/clock.ts";
 import { classify, QuorateError } from "../../../lib/errors.ts";
 import type { Host } from "../../host/index.ts";
+import { inUnits } from "../../runtime/index.ts";
 import { asUser } from "../drivers/index.ts";
 import { digestIn } from "./checksums.ts";
 import { Converter } from "./convert.ts";

@@ -1,7 +1,6 @@
-import { inUnits } from "../../../lib/bytes.ts";
 import { QuorateError } from "../../../lib/errors.ts";
 import type { Host } from "../../host/index.ts";
-import { PATHS } from "../../runtime/index.ts";
+import { inUnits, PATHS } from "../../runtime/index.ts";
 import { HEAD_BYTES, refused } from "./formats.ts";
 
 const GIB = 1024 ** 3;

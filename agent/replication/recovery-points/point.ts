@@ -12,8 +12,8 @@ import {
   volumesOf,
   type Written,
 } from "../../../crds/index.ts";
-import { inUnits } from "../../../lib/bytes.ts";
 import { rfc3339 } from "../../../lib/kube/index.ts";
+import { inUnits } from "../../runtime/index.ts";
 import {
   compactTime,
   type RecoveryPointStorage,
