@@ -47,6 +47,11 @@ export function initialCommands(resources: readonly HAResource[]): KnownCommands
   );
 }
 
+export function forgetDeleted(known: KnownCommands, resources: readonly HAResource[]): void {
+  const existing = new Set(resources.map(({ metadata }) => metadata.name));
+  for (const name of known.keys()) if (!existing.has(name)) known.delete(name);
+}
+
 /**
  * Finds a previous leader's delayed writes that arrived after this leader read or wrote the objects. An agent would
  * execute a command that this leader does not know, or has replaced.

@@ -9,6 +9,7 @@ import { type ApplyContext, applyCrmEffects } from "./apply.ts";
 import { BackgroundWriter } from "./background-writer.ts";
 import {
   delayedWrites,
+  forgetDeleted,
   hasGoneBack,
   initialCommands,
   type KnownCommands,
@@ -254,6 +255,7 @@ export class ClusterCrm {
     const fences = this.#fenceOrders.follow(objects, view, result.effects, { elapsedMs: now, wallMs });
     await tryWrites(this.#options, fences.writes, signal);
     this.#keep(before, result);
+    if (result.effects.some(({ type }) => type === "dropGuest")) forgetDeleted(this.#commands, resourcesOf(objects));
     this.#report([...result.events, ...fences.events], objects);
     this.#metrics.step(result, view, now);
     this.#metrics.show(objects.resources, objects.guests);

@@ -11,6 +11,7 @@ import {
   REPLICATION_JOBS,
   WITHOUT_PEER_ANNOTATION,
 } from "../../crds/index.ts";
+import { consent } from "../../plugin/consent/consent.ts";
 import { confirmOff, edit, keyOf, manifestsOf, outcomeOf } from "./admin.ts";
 import { GUEST, TwoSites } from "./two-sites.ts";
 
@@ -247,7 +248,7 @@ it("a planned Promotion at the peer fails until the erased promotion is repeated
 });
 
 for (const returns of [true, false])
-  it(`a repeated promotion waits for the host of a later move, ${returns ? "which returns" : "unless it is unplanned"}`, async () => {
+  it(`a repeated promotion waits for the host of a later move, ${returns ? "which returns" : "unless it is unplanned and has consent"}`, async () => {
     const promoted = await promoteAndMove("promotion");
     using sites = promoted.sites;
     const { a, b } = sites;
@@ -264,7 +265,12 @@ for (const returns of [true, false])
     await b.admin.delete(PROMOTIONS, waiting().metadata);
     if (returns) b.powerOn(b.nodes.slice(2));
     await sites.run(30);
-    assert.equal(await outcomeOf(sites, sites.promote(b, returns ? "Planned" : "Unplanned")), "Completed");
+    const repeated = sites.promote(b, returns ? "Planned" : "Unplanned");
+    if (!returns) {
+      await sites.run(30);
+      await consent(b.admin, repeated().metadata.namespace, GUEST);
+    }
+    assert.equal(await outcomeOf(sites, repeated), "Completed");
     assert.deepEqual([sites.runsAt, sites.starts.at(-1)?.hasAll], ["b", returns]);
   });
 
