@@ -39,7 +39,7 @@ describe("kubectl quorate simulate", () => {
     assert.match(simulate({ lose: ["n2"] }, sync("Continue")), /^web1 runs without its synchronous copy while n2 /m);
     assert.doesNotMatch(simulate({ drain: ["n2"] }, sync("Continue")), /web1/);
     assert.match(simulate({ drain: ["n2"] }, sync("Pause")), /^web1 is paused while n2 is down/m);
-    assert.match(simulate({ lose: ["n1"] }, sync("Pause")), /^web1 .* Down .*onTargetFailure allows/m);
+    assert.match(simulate({ lose: ["n1"] }, sync("Pause")), /^web1 .* Down .*needs your consent/m);
     const inSync = (drafts) => {
       const synchronous = { state: "InSync", id: "a", run: 1, reservedRun: 0, sourceNodeName: "n1" };
       const recorded = changed(sync("Pause")(drafts), "Guest", "web1", ({ status }) => ({
