@@ -10,8 +10,8 @@ import {
   zfsFuseMissing,
 } from "../../agent/storage/drivers/testing/index.ts";
 import { openStorage } from "../../agent/storage/drivers/testing/open-storage.ts";
-import { fixtureOf } from "./fixtures.ts";
-import { FIRST, LATEST, NUMBERED, RELEASED } from "./release.ts";
+import { allHostsOf, fixtureOf } from "./fixtures.ts";
+import { FIRST, LATEST, NUMBERED, RELEASED, WITH_CLONES } from "./release.ts";
 
 const optionsOf = (properties) => Object.entries(properties).flatMap(([name, value]) => ["-o", `${name}=${value}`]);
 const stampOf = ({ "dev.quorate:stamp": text }) => text && JSON.parse(text);
@@ -21,7 +21,7 @@ it("reads each dataset's owner and role, and each snapshot's job and marks", {
 }, async () => {
   await using node = await startZfsFuseHost({ poolBytes: 128 * 1024 * 1024 });
   const all = [...NUMBERED, RELEASED, FIRST].flatMap((commit) =>
-    Object.entries(fixtureOf(commit).hosts).map(([host, { datasets }]) => ({
+    allHostsOf(fixtureOf(commit)).map(([host, { datasets }]) => ({
       parent: `tank/${commit}-${host}`,
       datasets,
     })),
@@ -71,22 +71,13 @@ it("reads each dataset's owner and role, and each snapshot's job and marks", {
 });
 
 const [STALE, CURRENT] = ["s", "c"].map((byte) => Buffer.alloc(2 ** 20, byte));
+const TANK = { name: "tank", type: "ZFS", dataset: "tank/guests" };
+const TREES = { name: "trees", type: "Btrfs", path: "/run/pool/guests" };
 
-/** Does what a failover does with a volume of db1. @returns the disk that the guest would start from */
-async function promoteClone(host, settings, volume) {
-  const [storage, id] = [openStorage(host, settings, "n2"), { vmid: 910, volume }];
-  await storage.clones.stage(id);
-  await storage.incoming.keep(id, undefined);
-  await storage.clones.remove(id);
-  const guest = fixtureOf(LATEST).running.find(({ kind, metadata }) => kind === "Guest" && metadata.name === "db1");
-  return readFileSync(host.path((await storage.activate(id, guest.metadata.uid)).path));
-}
-
-it(`fails over to a synchronous clone that ${LATEST} left on ZFS`, { skip: zfsFuseMissing() }, async () => {
-  await using node = await startZfsFuseHost({ poolBytes: 128 * 2 ** 20 });
-  const { datasets, origins } = fixtureOf(LATEST).hosts.n2;
+/** Recreates the datasets of a volume. The disk of the one named `newest` differs from the others. */
+async function recreateOnZfs(node, { datasets, origins }, volume, newest) {
   for (const [name, properties] of Object.entries(datasets)
-    .filter(([name]) => name.includes("vm-910-root"))
+    .filter(([name]) => name.includes(volume))
     .sort(([a], [b]) => Number(a in origins) - Number(b in origins))) {
     if (name.includes("@")) {
       await node.zfs("snapshot", ...optionsOf(properties), name);
@@ -94,27 +85,89 @@ it(`fails over to a synchronous clone that ${LATEST} left on ZFS`, { skip: zfsFu
     }
     await node.zfs(...(name in origins ? ["clone", "-p", origins[name]] : ["create", "-p"]), name);
     const folder = (await node.zfs("get", "-H", "-o", "value", "mountpoint", name)).trim();
-    writeFileSync(node.host.path(`${folder}/disk.raw`), name.endsWith("/sync-vm-910-root") ? CURRENT : STALE);
+    writeFileSync(node.host.path(`${folder}/disk.raw`), name === `${TANK.dataset}/${newest}` ? CURRENT : STALE);
     await node.zfs("unmount", name);
     for (const [property, value] of Object.entries(properties)) await node.zfs("set", `${property}=${value}`, name);
   }
-  assert.ok(
-    CURRENT.equals(await promoteClone(node.host, { name: "tank", type: "ZFS", dataset: "tank/guests" }, "root")),
+}
+
+const btrfs = async (host, ...args) => (await host.run("btrfs", args, { timeoutMs: 60_000 })).stdout;
+
+/** Recreates the subvolumes and records of a volume. The disk of the one named `newest` differs from the others. */
+async function recreateOnBtrfs(host, { files, subvolumes }, volume, newest) {
+  for (const name of subvolumes.filter((name) => name.includes(volume))) {
+    mkdirSync(host.path(dirname(`${TREES.path}/${name}`)), { recursive: true });
+    await btrfs(host, "subvolume", "create", `${TREES.path}/${name}`);
+    writeFileSync(host.path(`${TREES.path}/${name}/disk.raw`), name === newest ? CURRENT : STALE);
+  }
+  for (const [path, text] of Object.entries(files))
+    if (path.startsWith("/srv/btrfs/") && path.includes(volume))
+      writeFileSync(host.path(path.replace("/srv/btrfs", TREES.path)), text);
+}
+
+const guestOf = (objects, name) => objects.find(({ kind, metadata }) => kind === "Guest" && metadata.name === name);
+
+/** Does what a failover does with a volume. @returns the disk that the guest would start from */
+async function promoteClone(host, settings, guest, volume) {
+  const [storage, id] = [openStorage(host, settings, "n2"), { vmid: guest.status.vmid, volume }];
+  await storage.clones.stage(id);
+  await storage.incoming.keep(id, undefined);
+  await storage.clones.remove(id);
+  return readFileSync(host.path((await storage.activate(id, guest.metadata.uid)).path));
+}
+
+/** The clones of db1 were in sync, and those of db2 sealed. */
+const CLONED = [...WITH_CLONES.map((commit) => [commit, "db1"]), [LATEST, "db2"]];
+
+for (const [commit, name] of CLONED) {
+  const { hosts, running } = fixtureOf(commit);
+  const guest = guestOf(running, name);
+  const [root, extra] = ["root", "extra"].map((volume) => `vm-${guest.status.vmid}-${volume}`);
+
+  it(`fails over to the clone of ${name} that ${commit} left on ZFS`, { skip: zfsFuseMissing() }, async () => {
+    await using node = await startZfsFuseHost({ poolBytes: 128 * 2 ** 20 });
+    await recreateOnZfs(node, hosts.n2, root, `sync-${root}`);
+    assert.ok(CURRENT.equals(await promoteClone(node.host, TANK, guest, "root")));
+    assert.doesNotMatch(await node.zfs("list", "-H", "-o", "name"), /sync-/);
+  });
+
+  it(`fails over to the clone of ${name} that ${commit} left on btrfs`, { skip: btrfsMissing() }, async () => {
+    await using node = await startBtrfsNode(256 * 2 ** 20);
+    await recreateOnBtrfs(node.host, hosts.n2, extra, `.quorate-sync/${extra}`);
+    assert.ok(CURRENT.equals(await promoteClone(node.host, TREES, guest, "extra")));
+    assert.doesNotMatch(await btrfs(node.host, "subvolume", "list", TREES.path), /quorate-sync/);
+  });
+}
+
+const { returned } = fixtureOf(LATEST);
+const web1 = guestOf(returned.objects, "web1");
+
+/** The name on n1's storage of the recovery point that the failover of web1 left. */
+function pointOn({ name }) {
+  const points = returned.objects.filter(({ kind }) => kind === "RecoveryPoint").map(({ spec }) => spec.location);
+  return points.find(({ node, storage }) => node === "n1" && storage === name).branch;
+}
+
+async function requirePoint(host, settings) {
+  const { recoveryPoints } = openStorage(host, settings, "n1");
+  const name = pointOn(settings);
+  assert.deepEqual(
+    (await recoveryPoints.list()).map((point) => [point.name, point.guest, point.cause, point.hasForeignData]),
+    [[name, web1.metadata.uid, "NodeLost", false]],
   );
-  assert.doesNotMatch(await node.zfs("list", "-H", "-o", "name"), /sync-/);
+  const { path, basePath } = await recoveryPoints.open(name);
+  assert.ok(CURRENT.equals(readFileSync(host.path(path))) && STALE.equals(readFileSync(host.path(basePath))));
+  await recoveryPoints.close(name);
+}
+
+it(`opens the recovery point that a failover of ${LATEST} left on ZFS`, { skip: zfsFuseMissing() }, async () => {
+  await using node = await startZfsFuseHost({ poolBytes: 128 * 2 ** 20 });
+  await recreateOnZfs(node, returned.hosts.n1, `vm-${web1.status.vmid}-root`, pointOn(TANK));
+  await requirePoint(node.host, TANK);
 });
 
-it(`fails over to a synchronous clone that ${LATEST} left on btrfs`, { skip: btrfsMissing() }, async () => {
+it(`opens the recovery point that a failover of ${LATEST} left on btrfs`, { skip: btrfsMissing() }, async () => {
   await using node = await startBtrfsNode(256 * 2 ** 20);
-  const [{ host }, path] = [node, "/run/pool/guests"];
-  const btrfs = async (...args) => (await host.run("btrfs", args, { timeoutMs: 60_000 })).stdout;
-  const { files, subvolumes } = fixtureOf(LATEST).hosts.n2;
-  for (const name of subvolumes.filter((name) => name.includes("vm-910-extra"))) {
-    mkdirSync(host.path(dirname(`${path}/${name}`)), { recursive: true });
-    await btrfs("subvolume", "create", `${path}/${name}`);
-    writeFileSync(host.path(`${path}/${name}/disk.raw`), name === ".quorate-sync/vm-910-extra" ? CURRENT : STALE);
-  }
-  writeFileSync(host.path(`${path}/vm-910-extra/volume.json`), files["/srv/btrfs/vm-910-extra/volume.json"]);
-  assert.ok(CURRENT.equals(await promoteClone(host, { name: "trees", type: "Btrfs", path }, "extra")));
-  assert.doesNotMatch(await btrfs("subvolume", "list", path), /quorate-sync/);
+  await recreateOnBtrfs(node.host, returned.hosts.n1, `vm-${web1.status.vmid}-records`, `${pointOn(TREES)}/last`);
+  await requirePoint(node.host, TREES);
 });

@@ -14,10 +14,11 @@ import { readStarted as startedMachine } from "../../agent/guests/drivers/qemu/s
 import { MARK } from "../../agent/guests/migration/marks.ts";
 import { ARRIVING } from "../../agent/guests/migration/mechanics/arriving-disks.ts";
 import { readTakeOver } from "../../agent/guests/owner/take-over.ts";
-import { SPENT_RELEASES } from "../../agent/ha/ledger/file.ts";
+import { readLedger, SPENT_RELEASES } from "../../agent/ha/ledger/file.ts";
 import { BootFile } from "../../agent/ha/lrm/boot-file.ts";
 import { LeaseFile } from "../../agent/ha/lrm/lease-file.ts";
 import { FILE as MOVING_GUESTS } from "../../agent/ha/lrm/self-shutdowns.ts";
+import { readStopTimeouts } from "../../agent/ha/shutdown/stop-timeouts.ts";
 import { FakeHost } from "../../agent/host/testing/fake-host.ts";
 import { loadConfig } from "../../agent/keeper/config.ts";
 import { proofRecord, stateFile } from "../../agent/keeper/state-file.ts";
@@ -34,10 +35,12 @@ import { JOURNAL as SYNC_TARGET } from "../../agent/replication/sync/mechanics/t
 import { PATHS } from "../../agent/runtime/index.ts";
 import { RECOVERY_POINT } from "../../agent/storage/drivers/btrfs/btrfs-recovery-points.ts";
 import { VOLUME } from "../../agent/storage/drivers/btrfs/btrfs-volume.ts";
+import { idleStamp } from "../../agent/storage/drivers/idle-stamps.ts";
+import { TRIAL } from "../../agent/storage/drivers/trial.ts";
 import { JOURNAL as VOLUME_MOVE } from "../../agent/storage/volume-moves/journal.ts";
 import * as api from "../../crds/index.ts";
-import { fixtureOf, missingIn } from "./fixtures.ts";
-import { FIRST, LATEST, NUMBERED, RELEASED } from "./release.ts";
+import { allHostsOf, fixtureOf, missingIn } from "./fixtures.ts";
+import { FIRST, NUMBERED, RELEASED, WITH_CLONES } from "./release.ts";
 
 type Reader = (host: FakeHost, path: string, stored: Record<string, never>) => unknown;
 
@@ -76,6 +79,11 @@ const READERS: Record<string, Reader> = {
   [PATHS.syncTargets]: asIs(SYNC_TARGET),
   [PATHS.volumeMoves]: asIs(VOLUME_MOVE),
   [PATHS.volumeSources]: asIs(VOLUME_FILL),
+  [PATHS.ledger]: (host, path) => readLedger(host, basename(path, ".json")),
+  [PATHS.idleStamps]: (host, path) => idleStamp(host, Number(basename(path))),
+  [PATHS.idleStampsOnDisk]: (host, path) => idleStamp(host, Number(basename(path))),
+  [PATHS.stopTimeouts]: readStopTimeouts,
+  [PATHS.storageTrials]: asIs(TRIAL),
   "/srv/btrfs/vm-": asIs(VOLUME),
   "/srv/btrfs/kept-": asIs(RECOVERY_POINT),
 };
@@ -83,15 +91,17 @@ const READERS: Record<string, Reader> = {
 /** Not JSON: the input of other programs, and what the topic `upgrade` covers. */
 const NOT_READ = /\/(corosync\.conf|sleep-masks|seccomp|fstab|config)$|\/backups\//;
 
-it(`${LATEST} was recorded with a synchronous job and a storage move in progress`, () => {
-  const folders = Object.values(fixtureOf(LATEST).hosts).flatMap(({ files }) => Object.keys(files).map(dirname));
-  for (const folder of [PATHS.syncSources, PATHS.syncTargets, PATHS.syncCopies, PATHS.volumeMoves])
-    assert.ok(folders.includes(folder), folder);
-});
+for (const commit of WITH_CLONES)
+  it(`${commit} was recorded with a synchronous job and a storage move in progress`, () => {
+    const folders = Object.values(fixtureOf(commit).hosts).flatMap(({ files }) => Object.keys(files).map(dirname));
+    for (const folder of [PATHS.syncSources, PATHS.syncTargets, PATHS.syncCopies, PATHS.volumeMoves])
+      assert.ok(folders.includes(folder), folder);
+  });
 
 for (const commit of [...NUMBERED, RELEASED, FIRST]) {
   describe(`what ${commit} left`, () => {
-    const { hosts, running } = fixtureOf(commit);
+    const fixture = fixtureOf(commit);
+    const { hosts, running } = fixture;
 
     it("corosync.conf is one that an agent allows", () => {
       const conf = hosts.n2.files["/etc/corosync/corosync.conf"];
@@ -99,7 +109,7 @@ for (const commit of [...NUMBERED, RELEASED, FIRST]) {
       requireAllowedConf(conf);
     });
 
-    for (const [name, { files }] of Object.entries(hosts)) {
+    for (const [name, { files }] of allHostsOf(fixture)) {
       it(`the files of ${name} are read whole`, async () => {
         for (const [path, text] of Object.entries(files).filter(([path]) => !NOT_READ.test(path))) {
           using host = new FakeHost();

@@ -1,10 +1,17 @@
-/** Operations that last while record.ts records. They use n2 and n3, so the failure of n1 does not end them. */
-import { findCondition, type Guest, IN_SYNC, type ReplicationJob } from "../../crds/index.ts";
+/** Operations that last while record.ts records. The failure of n1 does not end them. */
+import {
+  type DiskInventory,
+  findCondition,
+  type Guest,
+  IN_SYNC,
+  isSealed,
+  type ReplicationJob,
+} from "../../crds/index.ts";
 import { waitFor } from "../lab/index.ts";
 import type { Installed } from "../lab/installed/index.ts";
 import { type Administrator, PATIENCE_MS, TINY } from "../scenarios/all-features.ts";
 
-const [SYNCHRONOUS, MOVED] = ["db1", "moved"];
+const [SYNCHRONOUS, SEALED, MOVED] = ["db1", "db2", "moved"];
 
 /** The machine db1 on n3 gets a volume by hot-plug. Its job to n2 then has a clone on ZFS and one on btrfs. */
 export async function startSynchronousGuest(installed: Installed, east: Administrator): Promise<void> {
@@ -22,6 +29,25 @@ export async function startSynchronousGuest(installed: Installed, east: Administ
   });
   await inGuest("test -b /dev/vdb");
   await installed.patch("replicationjob", job, { mode: "Synchronous" });
+}
+
+/** The machine db2 on n3 has a synchronous job to n2, which is then suspended. That leaves sealed clones on both storages. */
+export async function sealClones(installed: Installed, east: Administrator): Promise<void> {
+  const volumes = [
+    { name: "root", storageName: "tank", size: "64Mi" },
+    { name: "extra", storageName: "trees", size: "8Mi" },
+  ];
+  const spec = { initialNodeName: "n3", vmid: 930, resources: { memory: "96Mi" }, machine: TINY, volumes };
+  const job = await startReplicated(installed, east, SEALED, spec, "n2");
+  await installed.patch("replicationjob", job, { mode: "Synchronous" });
+  await east.kubectl(`wait replicationjob/${job} --for=condition=${IN_SYNC} --timeout=3m`);
+  await installed.inGuest(east.lab.host("n3"), SEALED, "echo sealed >/data/note; sync", PATIENCE_MS);
+  await installed.patch("replicationjob", job, { suspend: true });
+  const areSealed = async () => {
+    const { disks = [] } = (await east.get<DiskInventory>("diskinventory", "n2")).status ?? {};
+    return disks.filter((disk) => disk.vmid === spec.vmid && isSealed(disk) && !disk.syncId).length === volumes.length;
+  };
+  await waitFor(areSealed, PATIENCE_MS, "sealed clones", { intervalMs: 2000 });
 }
 
 /** A volume on n2 moves from btrfs to ZFS. The job's bandwidth makes its copy to n3 take 20 minutes. */

@@ -19,20 +19,28 @@ import { editsOf } from "../../plugin/upgrade/names.ts";
 import { upgradeText } from "../../plugin/upgrade/text.ts";
 import { applyKinds, listOf, openDefinitions, renderChart, restore } from "./chart-api.ts";
 import { fixtureOf, missingIn, type StoredObject } from "./fixtures.ts";
-import { FIRST, NUMBERED, RELEASED, ROOT } from "./release.ts";
+import { FIRST, LATEST, NUMBERED, RELEASED, ROOT } from "./release.ts";
 
 const FIXTURES = join(import.meta.dirname, "fixtures");
 const FORMER = readFileSync(join(FIXTURES, "former-names.yaml"), "utf8");
 const OLD_GROUP = FORMER.split("---\n").find((text) => text.includes("kind: HAGroup")) ?? "";
 
-/** By the namespace that gets them: the objects of a release, and their namespace there. */
+function recoveredAt(commit, site) {
+  const { recovered, reports } = fixtureOf(commit);
+  const recorded = recovered.filter(({ metadata }) => metadata.namespace === site);
+  return { recorded, reports: site === "lab" ? reports : {}, what: `${commit} stored in ${site}` };
+}
+const { returned, fork } = fixtureOf(LATEST);
+
+/** By the namespace that gets them: the objects of a release, and what its plugin reported about them. */
 const RESTORED = {
-  released: { commit: RELEASED, site: "lab" },
+  released: recoveredAt(RELEASED, "lab"),
   ...Object.fromEntries(
-    NUMBERED.flatMap((commit) => ["lab", "west"].map((site) => [`${site}-${commit}`, { commit, site }])),
+    NUMBERED.flatMap((commit) => ["lab", "west"].map((site) => [`${site}-${commit}`, recoveredAt(commit, site)])),
   ),
+  returned: { recorded: returned.objects, reports: {}, what: `${LATEST} stored after a lost host's return` },
+  forked: { recorded: fork.renumbered.objects, reports: {}, what: `${LATEST} stored after a fork` },
 };
-const recoveredAt = (commit, site) => fixtureOf(commit).recovered.filter(({ metadata }) => metadata.namespace === site);
 
 /** What former-names.yaml means. */
 const TRANSLATED = {
@@ -73,8 +81,7 @@ describe("objects of earlier releases", { skip: whyNoControlPlane() ?? false, ti
     api = await startControlPlane();
     await applyKinds(api, openDefinitions(chart), /./);
     await kindsEstablished(api);
-    for (const [namespace, { commit, site }] of Object.entries(RESTORED))
-      await restore(api, namespace, recoveredAt(commit, site));
+    for (const [namespace, { recorded }] of Object.entries(RESTORED)) await restore(api, namespace, recorded);
     await restore(api, "lab", fixtureOf(FIRST).recovered);
     await kubectl("create namespace all-names");
     await kubectl("apply -n all-names -f -", FORMER);
@@ -98,11 +105,10 @@ describe("objects of earlier releases", { skip: whyNoControlPlane() ?? false, ti
     assert.match(said, /resources is a former name; write guestNames, or run: kubectl quorate upgrade/);
   });
 
-  for (const [namespace, { commit, site }] of Object.entries(RESTORED))
-    it(`opens what ${commit} stored in ${site}, and its plugin's reports keep their keys`, async () => {
-      const [recovered, reports] = [recoveredAt(commit, site), site === "lab" ? fixtureOf(commit).reports : {}];
+  for (const [namespace, { recorded, reports, what }] of Object.entries(RESTORED))
+    it(`opens what ${what}, and its plugin's reports keep their keys`, async () => {
       const objects = await stored(namespace);
-      for (const { apiVersion, kind, metadata, spec, status } of recovered) {
+      for (const { apiVersion, kind, metadata, spec, status } of recorded) {
         if (apiVersion.startsWith("quorate.dev/"))
           assert.deepEqual(
             missingIn(objects[`${kind}/${metadata.name}`], { spec, status }),

@@ -1,14 +1,15 @@
 /**
  * Records what a release stores, as fixtures/COMMIT.json and a backup repository. It uses every feature of the release
- * on a lab, and then fails a host. Run it once for each release, and never edit the result:
+ * on a lab, fails a host and brings it back. A second lab forks a guest's history. Run it once for each release, and
+ * never edit the result:
  *
  *     node e2e/compatibility/record.ts COMMIT
  *
- * After a failure the lab "record" stays up, and the same command resumes with the step that failed.
+ * After a failure the lab stays up, and the same command resumes with the step that failed.
  */
-import { cpSync, existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, existsSync, rmSync, writeFileSync } from "node:fs";
 import { API_VERSION } from "../../crds/index.ts";
-import { findLab, type Lab, type LabHost, labUp, waitFor } from "../lab/index.ts";
+import { findLab, type Lab, labUp, waitFor } from "../lab/index.ts";
 import { Installed } from "../lab/installed/index.ts";
 import {
   type Administrator,
@@ -16,37 +17,26 @@ import {
   CONTAINER,
   clustersOf,
   createStore,
-  HOSTS,
   LAB_OPTIONS,
   MACHINE,
   PATIENCE_MS,
   STORE,
   useAllFeatures,
 } from "../scenarios/all-features.ts";
-import { type Fixture, fixturePath, repositoryPath, type StoredObject, type StoredOnHost } from "./fixtures.ts";
-import { beginStorageMove, startSynchronousGuest, untilInProgress } from "./in-progress.ts";
+import { copyTransientFiles, DATA_KINDS, objectsOf, stepsOn, storedOn, TIMINGS } from "./capture.ts";
+import { type Fixture, fixtureOf, fixturePath, type Moment, repositoryPath, type StoredObject } from "./fixtures.ts";
+import { PAIR_LAB, recordFork } from "./forked-history.ts";
+import { beginStorageMove, sealClones, startSynchronousGuest, untilInProgress } from "./in-progress.ts";
 import { checkOut, installRelease } from "./release.ts";
 
-const STATE = "/var/lib/quorate";
-/** These exist only during an operation, so each host keeps copying them to SEEN. */
-const TRANSIENT = ["takeover", "moves", "arriving", "handovers", "restores", "sources", "volume-sources"].map(
-  (folder) => `${STATE}/${folder}/*`,
-);
-const SEEN = "/run/seen";
-/** Small files, but no keys and no images. */
-const FIND_FILES = `find /etc/quorate/keeper.json /etc/corosync/corosync.conf ${STATE} /run/quorate ${SEEN} /srv/btrfs \\
-  \\( -name identity -o -name images -o -name live -o -name last -path '/srv/*' -o -name base -o -name versions -o -name '.*' -o -path /run/quorate/backups \\) -prune \\
-  -o -type f -size -64k ! -name '*.log' ! -name '*.lock' ! -name '*.psk' -exec grep -Il . {} + 2>/dev/null || true`;
 /** Plugin reports whose output stays constant while the cluster runs. */
 const REPORTS = ["prove n1", `timeline ${MACHINE}`];
-/** Long timeouts, so that load on this machine resets no host. */
-const TIMINGS = { tokenMilliseconds: 15_000, ha: { watchdogTimeoutSeconds: 60 } };
 
 async function record(lab: Lab, commit: string): Promise<Fixture> {
-  const step = <T>(name: string, action: () => Promise<T>) => once(lab, `${commit}-${name}`, action);
+  const step = stepsOn(lab, commit);
   const installed = new Installed(lab, await step("install", async () => (await installRelease(lab, commit)).image));
   const clusters = clustersOf(lab, await checkOut(commit));
-  const { east } = clusters;
+  const { east, west } = clusters;
   await step("features", () => useAllFeatures(installed, clusters, TIMINGS));
   // Frequent copies would take the processors from the operations.
   await installed.patch("replicationpolicy", "gold", { intervalSeconds: 3600 });
@@ -56,39 +46,45 @@ async function record(lab: Lab, commit: string): Promise<Fixture> {
   for (const [index, operation] of operations(clusters).entries()) await step(`operation-${index}`, operation);
   await step("repository", () => recordRepository(east, commit));
   await step("synchronous", () => startSynchronousGuest(installed, east));
+  await step("sealed", () => sealClones(installed, east));
   await step("move", () => beginStorageMove(installed, east));
   await step("settled", () => installed.untilRunning(MACHINE, PATIENCE_MS, "n1"));
-  await untilInProgress(east);
-  const hosts: Fixture["hosts"] = { n1: await step("n1", () => storedOn(lab.host("n1"))) };
-  const running = await step("running", () => objectsOf(clusters));
+  await step("in-progress", () => untilInProgress(east));
+  const n1 = await step("n1", () => storedOn(lab.host("n1")));
+  const running = await step("running", () => objectsOf([east, west]));
 
   await step("cut", () => lab.host("n1").cut());
+  const { recovered, hosts, reports } = await step("recovered", () => recordFailover(installed, clusters));
+  const returned = await step("returned", () => recordReturn(installed, east));
+  return { running, recovered, hosts: { n1, ...hosts }, reports, returned };
+}
+
+async function recordFailover(installed: Installed, { east, west }: Clusters): Promise<Omit<Fixture, "running">> {
   const hasRecovered = async () => {
     const { status } = await installed.resource();
     return status?.state === "Started" && status.nodeName !== "n1";
   };
   await waitFor(hasRecovered, PATIENCE_MS, "the failover", { intervalMs: 1000 });
   await untilInProgress(east);
-  for (const host of lab.hosts.slice(1)) hosts[host.name] = await storedOn(host);
+  const hosts: Fixture["hosts"] = {};
+  for (const host of east.lab.hosts.slice(1)) hosts[host.name] = await storedOn(host);
   const reports: Fixture["reports"] = {};
   for (const command of REPORTS) reports[command] = JSON.parse(await east.quorate(`${command} -o json`));
-  return { running, recovered: [...(await objectsOf(clusters)), await sessionOf(east)], hosts, reports };
+  return { recovered: [...(await objectsOf([east, west])), await sessionOf(east)], hosts, reports };
 }
 
-/** Runs an action unless the lab has its result from an earlier run. */
-async function once<T>(lab: Lab, name: string, action: () => Promise<T>): Promise<T> {
-  const file = `${lab.shared}/${name}.json`;
-  if (!existsSync(file)) {
-    console.error(name);
-    writeFileSync(file, JSON.stringify({ result: await action() }));
-  }
-  return JSON.parse(readFileSync(file, "utf8")).result;
-}
-
-async function copyTransientFiles(lab: Lab): Promise<void> {
-  const script = `mkdir -p ${SEEN}; while sleep 0.05; do for f in ${TRANSIENT.join(" ")}; do
-    [ -f "$f" ] && cp --parents "$f" ${SEEN}; done; done`;
-  for (const host of HOSTS) await lab.host(host).run("systemd-run", ["sh", "-c", script.replaceAll("$", "$$$$")]);
+/** The first run to n1 turns both of the machine's disks there into recovery points. */
+async function recordReturn(installed: Installed, east: Administrator): Promise<Moment> {
+  const host = east.lab.host("n1");
+  await host.powerOff();
+  await host.heal();
+  await host.powerOn();
+  const jobToHost = async () =>
+    (await installed.jobs()).find(({ spec, status }) => spec.guestName === MACHINE && status?.targetNodeName === "n1");
+  const job = await waitFor(jobToHost, PATIENCE_MS, "a job to n1", { intervalMs: 1000 });
+  await installed.replicate(job.metadata.name, PATIENCE_MS);
+  await installed.untilRecoveryPoints("n1", 2);
+  return { objects: await objectsOf([east], DATA_KINDS), hosts: { n1: await storedOn(host) } };
 }
 
 async function applyRemainingKinds(east: Administrator): Promise<void> {
@@ -155,37 +151,16 @@ async function recordRepository(east: Administrator, commit: string): Promise<vo
   cpSync(folder, repositoryPath(commit), { recursive: true });
 }
 
-async function objectsOf(clusters: Clusters): Promise<Fixture["running"]> {
-  const kinds = "quorate,leases,configmaps --show-managed-fields";
-  const lists = await Promise.all([clusters.east, clusters.west].map((site) => site.list<StoredObject>(kinds)));
-  return lists.flat().filter(({ metadata }) => metadata.name !== "kube-root-ca.crt");
-}
-
-async function storedOn(host: LabHost): Promise<StoredOnHost> {
-  const files: Record<string, string> = {};
-  const root = await host.livePath("/");
-  for (const path of lines(await host.output("sh", ["-c", FIND_FILES])))
-    files[path.replace(SEEN, "")] = readFileSync(`${root}${path}`, "utf8");
-  const listed = await host.output("zfs", ["list", "-H", "-r", "-t", "all", "-o", "name,origin", "tank/guests"]);
-  const rows = lines(listed).map((line) => line.split("\t"));
-  const datasets: StoredOnHost["datasets"] = {};
-  for (const [name = ""] of rows) {
-    const properties = ["get", "-H", "-s", "local,received", "-o", "property,value", "all", name];
-    // A job may have removed the snapshot since.
-    const { stdout, exitCode } = await host.run("zfs", properties, { exitCodes: [0, 1] });
-    if (exitCode === 0) datasets[name] = Object.fromEntries(lines(stdout).map((line) => line.split("\t")));
-  }
-  const origins = Object.fromEntries(rows.filter(([, origin]) => origin !== "-"));
-  const subvolumes = lines(await host.output("btrfs", ["subvolume", "list", "/srv/btrfs"]));
-  return { files, datasets, origins, subvolumes: subvolumes.map((line) => line.replace(/^.* path /, "")) };
-}
-
-function lines(text: string): string[] {
-  return text.split("\n").filter((line) => line !== "");
-}
-
 const [commit] = process.argv.slice(2);
 if (commit === undefined) throw new Error("usage: node e2e/compatibility/record.ts COMMIT");
-const lab = findLab("record") ?? (await labUp({ ...LAB_OPTIONS, name: "record" }));
-writeFileSync(fixturePath(commit), `${JSON.stringify(await record(lab, commit), undefined, 1)}\n`);
-await lab.down();
+const save = (fixture: Fixture) => writeFileSync(fixturePath(commit), `${JSON.stringify(fixture, undefined, 1)}\n`);
+if (!existsSync(fixturePath(commit))) {
+  const lab = findLab("record") ?? (await labUp({ ...LAB_OPTIONS, name: "record" }));
+  save(await record(lab, commit));
+  await lab.down();
+}
+if (fixtureOf(commit).fork === undefined) {
+  const lab = findLab("record-fork") ?? (await labUp({ ...PAIR_LAB, name: "record-fork" }));
+  save({ ...fixtureOf(commit), fork: await recordFork(lab, commit) });
+  await lab.down();
+}

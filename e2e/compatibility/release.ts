@@ -9,14 +9,19 @@ import { ensureBinaries } from "../tools/index.ts";
 
 export const ROOT = resolve(import.meta.dirname, "../..");
 
-/** 0.2.0, the first release with synchronous replication and storage moves. */
-export const LATEST = "a4e9065d";
-/** The releases with backups and mirrors: 0.2.0 and 0.1.0. */
-export const NUMBERED = [LATEST, "7c5deadd"];
+/** 0.3.0, the first release with ledgers, and with sessions in its stamps. */
+export const LATEST = "bfa8d9cb";
+/** The releases with synchronous replication and storage moves: 0.3.0 and 0.2.0. */
+export const WITH_CLONES = [LATEST, "a4e9065d"];
+/** The releases with backups and mirrors: those, and 0.1.0. */
+export const NUMBERED = [...WITH_CLONES, "7c5deadd"];
 /** The first release whose manifests and commands keep working, as well as its stored data. */
 export const RELEASED = "822b3aa";
 /** The release before it, with the former names: its stored data keeps opening. */
 export const FIRST = "ea1c963";
+
+/** The release from which the lab tests upgrade. */
+export const UPGRADED = process.env.QUORATE_UPGRADE_FROM ?? LATEST;
 
 /** The sources of a commit, with its packages. @returns their folder */
 export async function checkOut(commit: string): Promise<string> {

@@ -14,16 +14,14 @@ import {
 } from "../scenarios/all-features.ts";
 import { ProcessWatch } from "../scenarios/twice.ts";
 import { explainFailures, until } from "../scenarios/web1.ts";
-import { checkOut, installRelease, LATEST, makeDist, upgradeToCheckout } from "./release.ts";
+import { checkOut, installRelease, makeDist, UPGRADED, upgradeToCheckout, WITH_CLONES } from "./release.ts";
 
 /** A volume that was sent in full is a new one, with another GUID or incarnation. */
 const VOLUMES = `zfs list -H -r -o name,guid tank/guests; cd /srv/btrfs; grep -o '"incarnation": *"[^"]*"' vm-*/volume.json | tr -d ' '`;
 
-const commit = process.env.QUORATE_UPGRADE_FROM ?? LATEST;
-/** Earlier releases have no synchronous jobs. */
-const isLatest = commit === LATEST;
+const hasSync = WITH_CLONES.includes(UPGRADED);
 
-describe(`an upgrade from ${commit}`, { skip: whyNoLab() ?? false }, () => {
+describe(`an upgrade from ${UPGRADED}`, { skip: whyNoLab() ?? false }, () => {
   let lab, installed, watch, east, west, released, packages;
 
   const volumes = () => Promise.all(lab.hosts.map((host) => host.output("sh", ["-c", VOLUMES])));
@@ -34,7 +32,7 @@ describe(`an upgrade from ${commit}`, { skip: whyNoLab() ?? false }, () => {
 
   /** Waits until the machine is in sync. @returns its session's id */
   async function session() {
-    if (!isLatest) return undefined;
+    if (!hasSync) return undefined;
     const inSync = async () => {
       const { synchronous } = (await installed.guest(MACHINE)).status;
       return synchronous?.state === "InSync" && synchronous.id;
@@ -54,13 +52,13 @@ describe(`an upgrade from ${commit}`, { skip: whyNoLab() ?? false }, () => {
     packages = await makeDist();
     lab = await labUp({ ...LAB_OPTIONS, name: "upgrade-all" });
     watch = new ProcessWatch(lab);
-    installed = await installRelease(lab, commit);
-    const old = clustersOf(lab, await checkOut(commit));
+    installed = await installRelease(lab, UPGRADED);
+    const old = clustersOf(lab, await checkOut(UPGRADED));
     await useAllFeatures(installed, old);
-    if (isLatest) await installed.patch("replicationpolicy", "gold", { mode: "Synchronous" });
+    if (hasSync) await installed.patch("replicationpolicy", "gold", { mode: "Synchronous" });
     await session();
     // In a machine that 0.1.0 started, a pause can hang a busy disk (`mayUseIoThreads`) until the machine has migrated.
-    if (!isLatest) await inMachine("killall -STOP witness");
+    if (!hasSync) await inMachine("killall -STOP witness");
     await inMachine("echo before >/data/note; sync");
     await old.east.quorate(`snapshot create ${MACHINE} before-upgrade`);
     const backups = [await backUp(old.east, MACHINE, "machine"), await backUp(old.east, CONTAINER, "container")];
@@ -108,7 +106,7 @@ describe(`an upgrade from ${commit}`, { skip: whyNoLab() ?? false }, () => {
     }
   });
 
-  if (isLatest)
+  if (hasSync)
     it("fails the machine over without a loss", async () => {
       await session();
       const { targetNodeName } = (await installed.guest(MACHINE)).status.synchronous;

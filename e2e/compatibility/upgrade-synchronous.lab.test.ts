@@ -1,4 +1,4 @@
-/** The latest release with a synchronous job, upgraded to this checkout while SQLite commits, and rolled back. */
+/** A release with a synchronous job, upgraded to this checkout while SQLite commits, and rolled back. */
 import assert from "node:assert/strict";
 import { after, describe, it } from "node:test";
 import { findCondition, type HAResource, IN_SYNC } from "../../crds/index.ts";
@@ -8,16 +8,16 @@ import { RecordClient } from "../scenarios/live-clients.ts";
 import { PATIENCE_MS, startLiveGuest } from "../scenarios/live-guest.ts";
 import { sceneOf } from "../scenarios/scene.ts";
 import { explainFailures, until } from "../scenarios/web1.ts";
-import { installRelease, LATEST, rollBackTo, upgradeToCheckout } from "./release.ts";
+import { installRelease, rollBackTo, UPGRADED, upgradeToCheckout } from "./release.ts";
 
 const [GUEST, JOB] = ["db1", "db1.n2"];
 
-describe(`a synchronous job in an upgrade from ${LATEST}`, { skip: whyNoLab() ?? false }, () => {
+describe(`a synchronous job in an upgrade from ${UPGRADED}`, { skip: whyNoLab() ?? false }, () => {
   let address: string;
   let client: RecordClient;
   const scene = sceneOf("upgrade-sync", async (lab) => {
     for (const host of lab.hosts) await writeSqliteGuest(host.diskPath("/var/lib/quorate/images/sqlite.raw"));
-    const installed = await installRelease(lab, LATEST);
+    const installed = await installRelease(lab, UPGRADED);
     await installed.applyCluster({ storages: STORAGES });
     await installed.untilQuorate(PATIENCE_MS);
     const machine = { image: "sqlite" };
