@@ -1,7 +1,7 @@
 import { CLUSTERS, guestsBoundTo, stopTimeoutOf } from "../crds/index.ts";
 import { classify, QuorateError } from "../lib/errors.ts";
 import type { NodeContext } from "./context.ts";
-import { NodeLrm, otherMembers, readInputs } from "./ha/lrm/index.ts";
+import { NodeLrm, otherMembers, readInputs, silencesOfMembers } from "./ha/lrm/index.ts";
 import { ClusterShutdown, Reboots } from "./ha/shutdown/index.ts";
 import { RESUME_MS, resumeHeldGuests } from "./held-guests.ts";
 import type { LrmHooks } from "./host-parts.ts";
@@ -205,21 +205,16 @@ export class NodeAgent {
     ];
   }
 
-  /** The other members of corosync. Undefined while it does not respond. */
-  #members(): string[] | undefined {
-    const { quorum } = this.#parts.host.corosync;
-    return quorum?.state === "Running" ? otherMembers(quorum, this.#context.caches.nodes()) : undefined;
-  }
-
   #noteMembers(): Promise<void> {
-    const { shutdown, sightings } = this.#parts.host;
-    return sightings.observe(this.#members(), shutdown.requested);
+    const { corosync, shutdown, sightings } = this.#parts.host;
+    return sightings.observe(silencesOfMembers(corosync.quorum, this.#context.caches.nodes()), shutdown.requested);
   }
 
   async #makeClusterShutdown(bootId: string): Promise<ClusterShutdown> {
-    const { shutdown, startup } = this.#parts.host;
+    const { corosync, shutdown, startup } = this.#parts.host;
     const { guests, shutdownLink: link } = this.#parts.guest;
-    const members = () => this.#members();
+    const members = () =>
+      corosync.quorum?.state === "Running" ? otherMembers(corosync.quorum, this.#context.caches.nodes()) : undefined;
     const isDone = () => this.#lrm?.ended === true;
     const cluster = new ClusterShutdown(this.#context, { bootId, link, shutdown, startup, guests, members, isDone });
     await cluster.begin();

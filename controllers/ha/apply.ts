@@ -122,7 +122,8 @@ async function take(
   }
   const { confirmedBy, rebooted, reasons: why, proof } = await confirm(node, context);
   requireMayAct(context);
-  const isCurrent = reportedItsEnd(node, objects.leases, context.isLive);
+  // A host that is back without its agent has the disks, and nobody knows how its last boot ended.
+  const isCurrent = !rebooted && reportedItsEnd(node, objects.leases, context.isLive);
   // Update the Lease's list of running guests. A host that is confirmed to be powered off runs none.
   const annotations = {
     [GUESTS_ANNOTATION]: confirmedBy === undefined ? survivors(lease, objects, remaining) : "{}",

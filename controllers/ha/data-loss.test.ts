@@ -79,7 +79,7 @@ describe("the data of a guest", () => {
 });
 
 describe("the copies that a failover may use by default", () => {
-  const START = "2026-12-24T10:00:00Z";
+  const [START, FAILURE] = ["2026-12-24T10:00:00Z", "2026-12-24T10:54:59Z"];
   /** @param specs those of the jobs to n2, whose copy is 5 minutes old, and to n3, whose copy is 35 minutes old */
   function judged({ specs = [{}, {}], end = "Vanished", spec = {}, state = "Recovery", pool, ready, accepted } = {}) {
     const own = specs.map((each, i) => ({
@@ -98,9 +98,17 @@ describe("the copies that a failover may use by default", () => {
       status: { lastNodeName: "n1", startTime: START, volumes: [{ name: "root" }], conditions: ready ? [ready] : [] },
     };
     const inventories = pool
-      ? [{ metadata: { name: "n1" }, status: { storages: [{ name: "tank", state: pool }] } }]
+      ? [{ metadata: { name: "n1" }, status: { storages: [{ name: "tank", state: pool, failureTime: FAILURE }] } }]
       : [];
-    const places = { cluster, inventories, nodes, ranUntil: () => at(55), runEnd: () => end, wallMs: at(55) };
+    const places = {
+      cluster,
+      inventories,
+      nodes,
+      ranUntil: () => at(55),
+      reportedUntil: () => at(55),
+      runEnd: () => end,
+      wallMs: at(55),
+    };
     const limits = dataOf(resource, guest, own, places);
     const updated = own.flatMap((job) => (job.spec.suspend ? [] : job.spec.targetNodeName));
     const { reason, message } = freshness(resource, { state, node: "n1" }, limits, () => true, updated);
@@ -162,9 +170,10 @@ describe("the copies that a failover may use by default", () => {
     assert.equal(judged({ ...up, pool: "Full" }).reason, "Copied");
     for (const failed of [{ pool: "Full", ready: paused }, { pool: "Suspended" }, { pool: "Missing" }]) {
       assert.deepEqual([usable({ ...up, ...failed }), judged({ ...up, ...failed }).reason], ["", "ConsentNeeded"]);
-      assert.equal(usable({ ...up, ...failed, accepted: `started-${START}` }), "n2,n3");
+      assert.equal(usable({ ...up, ...failed, accepted: `${START} ${FAILURE}` }), "n2,n3");
+      assert.equal(usable({ ...up, ...failed, accepted: `${START} ${START}` }), "", "that was an earlier failure");
     }
-    assert.equal(usable({ end: "Stopped", accepted: `started-${START}` }), "", "the pool has recovered since");
+    assert.equal(usable({ end: "Stopped", accepted: `${START} ${FAILURE}` }), "", "the pool has recovered since");
   });
 });
 

@@ -73,7 +73,7 @@ export function dataOf(
   };
   const { metadata, spec, status } = resource;
   const node = ranOn ?? status?.nodeName ?? nodeName ?? "";
-  if (hasConsent(resource, guest, found[node]?.is !== "Newest")) return known;
+  if (hasConsent(resource, guest, sources.inventories)) return known;
   const leftBehind = volumesLeftBehind.get(guest, [sources.cluster], () =>
     volumeLeftBehind(guest, requiredVolumes(sources.cluster, guest)),
   );

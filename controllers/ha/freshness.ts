@@ -76,7 +76,7 @@ export function freshness(
   const isUpdated = copies.some(([other]) => updated.includes(other));
   const old = `the newest copy, on ${where}, ${describeAge(time)} ${exceededLimit(spec, limits, node, isUpdated)}`;
   const consent = `for your consent to lose what it wrote since: kubectl quorate consent ${name} -n ${namespace}`;
-  if (limits.consentCause === "HostIsUp")
+  if (limits.consentCause === "HostIsUp" && (isLost || data[node]?.is === "StorageFailed"))
     return finding("False", "ConsentNeeded", `${old}. It waits for the disks on ${node}, or ${consent}`);
   if (isLost)
     return finding(
@@ -110,10 +110,10 @@ function exceededLimit(spec: HAResource["spec"], limits: Data, node: string, isU
   if (hidingVolume)
     return `outdated, because the newer data lack volume "${hidingVolume}"; to use them, undo the last change of that volume`;
   if (isLimitedByPause) return "older than onTargetFailure: Pause allows";
-  if (consentCause === "HostIsUp") return `older than the disks on ${node}, which cannot be used at present`;
+  if (consentCause === "HostIsUp") return `older than the unavailable disks on ${node}`;
   if (consentCause === "Stopped") return `before the guest stopped on ${node}`;
   if (consentCause === "Unobserved")
-    return `older than the disks on ${node}, which may have stopped the guest in order`;
+    return `older than the disks on ${node}, and that host may have stopped the guest in order`;
   const isDisposable = spec.failoverPolicy === "PreferAvailability";
   if (!isUpdated && !isDisposable) return "not updated by an active ReplicationJob";
   if (spec.maxDataAgeSeconds !== undefined) return "older than spec.maxDataAgeSeconds allows";

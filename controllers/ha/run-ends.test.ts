@@ -5,7 +5,6 @@ import {
   CRM_HOLDER,
   formatVanished,
   GUESTS_ANNOTATION,
-  MEMBERSHIP_ANNOTATION,
   nodeLeaseName,
   UNSEEN_ANNOTATION,
   VANISHED_ANNOTATION,
@@ -61,15 +60,12 @@ describe("a host is awaited", () => {
 
 describe("a lost host has reported its end", () => {
   const renewed = (one, seconds) => ({ ...one, spec: { renewTime: new Date(seconds * 1000).toISOString() } });
-  const heardUntil = (node, seconds) => {
-    const report = { ringId: "1", quorate: true, members: [2], nodeId: 2, silences: { n1: (200 - seconds) * 1000 } };
-    return renewed(lease(node, { [MEMBERSHIP_ANNOTATION]: JSON.stringify(report) }), 200);
-  };
+  const heardUntil = (node, seconds) => booted(node, { sinceBoot: [], heardAt: { n1: seconds * 1000 } });
   const judged = (...others) => reportedItsEnd("n1", [renewed(lease("n1"), 100), ...others], isLive);
 
-  it("unless all witnesses heard it long after its last renewal", () => {
-    assert.equal(judged(heardUntil("n2", 102), heardUntil("n3", 150)), true);
-    assert.equal(judged(heardUntil("n2", 116), heardUntil("n3", 150), booted("n4")), false);
+  it("unless a witness heard it long after its last renewal", () => {
+    assert.equal(judged(heardUntil("n2", 50), heardUntil("n3", 115), booted("n4")), true);
+    assert.equal(judged(heardUntil("n2", 50), heardUntil("n3", 116)), false);
   });
 
   it("unless it has no witness, and another host was shut down in order", () => {

@@ -1,11 +1,5 @@
 /** Reads from the nodes' Leases how a guest's last run ended, and which hosts are absent since a cold start. Pure. */
-import {
-  MEMBERSHIP_ANNOTATION,
-  nodeOfLease,
-  parseNodeMembership,
-  parseUnseen,
-  parseVanished,
-} from "../../crds/index.ts";
+import { nodeOfLease, parseUnseen, parseVanished } from "../../crds/index.ts";
 import type { Lease } from "../../lib/kube/index.ts";
 import { onceForEach } from "../../lib/memo.ts";
 import { named } from "../../lib/named.ts";
@@ -46,20 +40,14 @@ export function awaitedHosts(leases: readonly Lease[], isLive: IsLive): string[]
  * stopped them in order: the others heard it for longer, or were being shut down themselves.
  */
 export function reportedItsEnd(node: string, leases: readonly Lease[], isLive: IsLive): boolean {
-  const witnesses = live(leases, isLive).filter((lease) => !unseenIn(lease).sinceBoot.includes(node));
+  const witnesses = live(leases, isLive)
+    .map(unseenIn)
+    .filter(({ sinceBoot }) => !sinceBoot.includes(node));
   if (witnesses.length === 0) return !leases.some((lease) => unseenIn(lease).sinceShutdown.includes(node));
-  const heard = witnesses.flatMap((lease) => {
-    const { silences = {} } = parseNodeMembership(lease.metadata.annotations?.[MEMBERSHIP_ANNOTATION]) ?? {};
-    const silentMs = named(silences, node);
-    return silentMs === undefined ? [] : renewedAt(lease) - silentMs;
-  });
-  return heard.length === 0 || Math.min(...heard) - renewedAt(leaseOf(node, leases)) <= UNREPORTED_MS;
+  const heardAt = Math.max(...witnesses.flatMap((witness) => named(witness.heardAt, node) ?? []));
+  return heardAt - Date.parse(leaseOf(node, leases)?.spec?.renewTime ?? "") <= UNREPORTED_MS;
 }
 
 function live(leases: readonly Lease[], isLive: IsLive): Lease[] {
   return leases.filter(({ metadata }) => isLive(nodeOfLease(metadata.name) ?? ""));
-}
-
-function renewedAt(lease: Lease | undefined): number {
-  return Date.parse(lease?.spec?.renewTime ?? "");
 }

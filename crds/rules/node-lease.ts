@@ -75,7 +75,7 @@ export function formatVanished(annotations: Annotations, isCurrent: boolean): st
 /** Lease annotation: `UnseenHosts` as JSON. */
 export const UNSEEN_ANNOTATION = "quorate.dev/unseen";
 
-/** The other nodes whose end a host may have missed, because it was off itself. */
+/** What a host knows of the other nodes that are not members. */
 export interface UnseenHosts {
   readonly bootId: string;
   /** Until this uptime in ms, the host counts as freshly booted. */
@@ -84,17 +84,21 @@ export interface UnseenHosts {
   readonly sinceBoot: readonly string[];
   /** The nodes that have not been members since the host was last shut down in order. */
   readonly sinceShutdown: readonly string[];
+  /** Node that this agent saw leave -> when it was last heard, in milliseconds since the epoch. */
+  readonly heardAt: Readonly<Record<string, number>>;
 }
 
 /** From a node's Lease: the nodes that its host has not seen, and whether it still waits for them. */
 export function parseUnseen(annotations: Annotations = {}) {
-  const { bootId, waitsUntil, sinceBoot, sinceShutdown } = parseObject(annotations[UNSEEN_ANNOTATION] ?? "{}") ?? {};
+  const report = parseObject(annotations[UNSEEN_ANNOTATION] ?? "{}") ?? {};
+  const { bootId, waitsUntil, sinceBoot, sinceShutdown, heardAt } = report;
   const beat = parseBeat(annotations[BEAT_ANNOTATION]);
   const isOfBoot = beat !== undefined && beat.bootId === bootId;
   return {
     waits: isOfBoot && isAge(waitsUntil) && beat.milliseconds < waitsUntil,
     sinceBoot: isOfBoot && isNames(sinceBoot) ? sinceBoot : [],
     sinceShutdown: isOfBoot && isNames(sinceShutdown) ? sinceShutdown : [],
+    heardAt: isOfBoot && isAges(heardAt) ? heardAt : {},
   };
 }
 

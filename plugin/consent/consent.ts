@@ -1,4 +1,4 @@
-import { consentOf, DATA_LOSS_ANNOTATION, GUESTS, HA_RESOURCES } from "../../crds/index.ts";
+import { consentOf, DATA_LOSS_ANNOTATION, DISK_INVENTORIES, GUESTS, HA_RESOURCES } from "../../crds/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
 import type { KubeApi } from "../../lib/kube/index.ts";
 import { consentRequest } from "../reports/attention.ts";
@@ -16,7 +16,10 @@ export async function consent(client: Api, namespace: string, name: string): Pro
   const resource = await client.get(HA_RESOURCES, { namespace, name });
   if (resource === undefined) throw notFound("HAResource", "haresources", name, namespace);
   const { metadata, status } = resource;
-  const value = consentOf(resource, await client.get(GUESTS, { namespace, name }));
+  const guest = await client.get(GUESTS, { namespace, name });
+  const node = guest?.status?.lastNodeName;
+  const inventory = node === undefined ? undefined : await client.get(DISK_INVENTORIES, { namespace, name: node });
+  const value = consentOf(resource, guest, inventory ? [inventory] : []);
   if (consentRequest(resource) === undefined || value === undefined) {
     const why = `see kubectl quorate why ${name} -n ${namespace}`;
     throw new QuorateError("NoConsentNeeded", `${name} does not wait for your consent to older data; ${why}`);

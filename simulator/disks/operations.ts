@@ -96,7 +96,9 @@ const OPERATIONS: Readonly<Record<string, (op: Op, world: Stage) => void>> = {
     const resource = world.api.peek(HA_RESOURCES, key);
     const isAsked = findCondition(resource, "Fresh")?.reason === "ConsentNeeded";
     if (resource === undefined || (resource.status?.state !== "Recovery" && !isAsked)) return;
-    const annotations = { [DATA_LOSS_ANNOTATION]: consentOf(resource, world.api.peek(GUESTS, key)) };
+    const annotations = {
+      [DATA_LOSS_ANNOTATION]: consentOf(resource, world.api.peek(GUESTS, key), world.api.all(DISK_INVENTORIES)),
+    };
     change(world, HA_RESOURCES, guest(op), { metadata: { annotations } });
   },
 };

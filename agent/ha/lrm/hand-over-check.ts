@@ -42,7 +42,8 @@ export class HandOverCheck {
     const [guest, resource] = [caches.guest(name), caches.resource(name)];
     const fresh = findCondition(resource, "Fresh");
     if (fresh?.reason === "NoCopy") return false;
-    if (guest === undefined || resource?.spec.failoverPolicy === "PreferAvailability") return true;
+    const isDisposable = resource?.spec.failoverPolicy === "PreferAvailability";
+    if (guest === undefined || (isDisposable && fresh?.reason !== "TooOld")) return true;
     // Such a guest has written nothing that its synchronous copy lacks.
     if (guest.status?.pausesWithoutTarget && fresh?.status === "True") return true;
     return this.#canSend(guest);

@@ -105,7 +105,14 @@ function isolationOf(caches: NodeContext["caches"], { keeper, membership }: LrmI
 
 /** The other members of corosync, by name. A member without a ClusterNode is named by its id. */
 export function otherMembers(quorum: Quorum | undefined, nodes: readonly ClusterNode[]): string[] {
-  if (quorum?.state !== "Running") return [];
+  return [...(silencesOfMembers(quorum, nodes)?.keys() ?? [])];
+}
+
+/** The `otherMembers`, each with the milliseconds since its last ping. Undefined while corosync does not respond. */
+export function silencesOfMembers(quorum: Quorum | undefined, nodes: readonly ClusterNode[]) {
+  if (quorum?.state !== "Running") return undefined;
   const names = new Map(nodes.map(({ metadata, status }) => [status?.nodeId, metadata.name]));
-  return quorum.members.flatMap(({ nodeId }) => (nodeId === quorum.nodeId ? [] : [names.get(nodeId) ?? `#${nodeId}`]));
+  const silences = new Map(quorum.contact?.silences);
+  const others = quorum.members.filter(({ nodeId }) => nodeId !== quorum.nodeId);
+  return new Map(others.map(({ nodeId }) => [names.get(nodeId) ?? `#${nodeId}`, silences.get(nodeId) ?? 0]));
 }

@@ -18,12 +18,15 @@ const FILE = new StateFile<Sightings>(SCHEMA, { use: undefined });
 
 /**
  * Remembers which hosts this one has seen since its boot and since its last shutdown. If no running host has seen an
- * absent one, all hosts were off, and nobody knows how that one ended.
+ * absent one, all hosts were off, and nobody knows how that one ended. Otherwise it matters when it was last heard.
  */
 export class HostSightings {
   readonly #context: Pick<NodeContext, "node" | "host" | "clock" | "caches">;
   #known: Sightings | undefined;
   #saved = "";
+  #members: readonly string[] = [];
+  /** By node: when it was last heard as a member, in milliseconds since the epoch. */
+  readonly #heardAt = new Map<string, number>();
 
   constructor(context: Pick<NodeContext, "node" | "host" | "clock" | "caches">) {
     this.#context = context;
@@ -38,8 +41,11 @@ export class HostSightings {
     this.#known = stored?.bootId === bootId ? stored : { bootId, waitsUntil, seen: [], sinceShutdown };
   }
 
-  /** @param members the other members of corosync; undefined while it does not run */
-  async observe(members: readonly string[] | undefined, goesDown: boolean): Promise<void> {
+  /** @param silences the other members of corosync, and how long each has been silent; undefined while it does not run */
+  async observe(silences: ReadonlyMap<string, number> | undefined, goesDown: boolean): Promise<void> {
+    const members = silences && [...silences.keys()];
+    this.#members = members ?? this.#members;
+    for (const [node, silentMs] of silences ?? []) this.#heardAt.set(node, this.#context.clock.wallMs() - silentMs);
     const known = this.#known;
     // A host that has never joined stays unchanged.
     if (known === undefined || (members === undefined && known.waitsUntil === 0 && this.#saved === "")) return;
@@ -54,10 +60,16 @@ export class HostSightings {
   /** The value of `UNSEEN_ANNOTATION`. */
   report(): string {
     const { bootId = "", waitsUntil = 0, seen = [], sinceShutdown = [] } = this.#known ?? {};
-    const sinceBoot = this.#others().filter((node) => !seen.includes(node));
-    if (sinceBoot.length === 0) return "{}";
-    const missed = sinceBoot.filter((node) => sinceShutdown.includes(node));
-    return JSON.stringify({ bootId, waitsUntil, sinceBoot, sinceShutdown: missed } satisfies UnseenHosts);
+    const absent = this.#others().filter((node) => !this.#members.includes(node));
+    if (absent.length === 0) return "{}";
+    const sinceBoot = absent.filter((node) => !seen.includes(node));
+    return JSON.stringify({
+      bootId,
+      waitsUntil,
+      sinceBoot,
+      sinceShutdown: sinceBoot.filter((node) => sinceShutdown.includes(node)),
+      heardAt: Object.fromEntries([...this.#heardAt].filter(([node]) => absent.includes(node))),
+    } satisfies UnseenHosts);
   }
 
   #others(): string[] {
