@@ -42,9 +42,18 @@ export async function takeSet(order: SetOrder): Promise<Taken> {
   await requireNoRestore(host, volumes[0].ref.vmid);
   const groups = [...Map.groupBy(volumes, ({ storage }) => storage)];
   const atOnce = volumes.length === 1 || (groups.length === 1 && (await volumes[0].storage.atomicSnapshots()));
+  // The flush only saves time. If the storage has a fault, the snapshots report it.
+  if (!atOnce) for (const [storage] of groups) await storage.flush?.().catch(() => {});
   signal?.throwIfAborted();
   const untouched: ReleaseHold = async () => ({ consistency: "Crash" });
   const release = atOnce && order.skipsFreeze ? untouched : await order.quiesce(atOnce ? "Freeze" : "Pause");
+  let released: ReturnType<ReleaseHold> | undefined;
+  const resume = () => {
+    released ??= release();
+    // The failure is handled below. Until then, an unhandled rejection would crash the agent.
+    released.catch(() => {});
+    return released;
+  };
   let taken: Taken;
   try {
     for (const [storage, group] of groups)
@@ -54,9 +63,10 @@ export async function takeSet(order: SetOrder): Promise<Taken> {
         owner,
         order.stamp,
         order.newestOn,
+        storage === groups.at(-1)?.[0] ? resume : undefined,
       );
   } finally {
-    const held = await release().catch(async (error: unknown) => {
+    const held = await resume().catch(async (error: unknown) => {
       if (!atOnce) await discard(order).catch(() => {});
       throw error;
     });

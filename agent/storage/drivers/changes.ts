@@ -51,7 +51,7 @@ const REPLICATION: Effects<ReplicationStorage> = {
   discard: ({ vmid }) => ({ vmid, snapshots: {} }),
   stamp: ({ vmid }, stamp, snapshot) => ({ vmid, ...(snapshot && { snapshots: { stamp } }) }),
   ...all(ofVolume, "becomeCopy", "rollBack", "rollBackWithRecoveryPoint", "finishRecoveryPoint", "setAside", "remove"),
-  ...all(null, "atomicSnapshots", "observe", "isSame", "send", "receive", "positionOf", "failure"),
+  ...all(null, "atomicSnapshots", "flush", "observe", "isSame", "send", "receive", "positionOf", "failure"),
   ...all(null, "mark", "moveCursor", "holdsOn", "hold", "release", "usedBytes"),
 };
 const RECOVERY_POINTS: Effects<RecoveryPointStorage> = {

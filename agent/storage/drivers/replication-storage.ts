@@ -84,8 +84,19 @@ export interface ReplicationStorage {
   /**
    * Snapshots all the volumes under one name, at the same instant if `atomicSnapshots` is true.
    * @param newestOn the target node. The driver may store it in `Snapshot.newestOn` now, to save a later command
+   * @param onTaken may be called once all snapshots exist, so that the guest resumes while the driver records them
    */
-  snapshot(ids: readonly VolumeId[], name: string, job: JobId, stamp?: Stamp, newestOn?: string): Promise<void>;
+  snapshot(
+    ids: readonly VolumeId[],
+    name: string,
+    job: JobId,
+    stamp?: Stamp,
+    newestOn?: string,
+    onTaken?: () => void,
+  ): Promise<void>;
+
+  /** Writes out cached data before a guest is paused, so that its snapshots have less to write during the pause. */
+  flush?(): Promise<void>;
 
   /**
    * Sets or removes the stamp of a snapshot or, without `snapshot`, of the volume itself. A copy's own stamp is ignored

@@ -40,15 +40,32 @@ export class BtrfsReplication implements ReplicationStorage {
     return false;
   }
 
-  async snapshot(ids: readonly VolumeId[], name: string, job: JobId, stamp?: Stamp): Promise<void> {
+  async snapshot(
+    ids: readonly VolumeId[],
+    name: string,
+    job: JobId,
+    stamp?: Stamp,
+    _newestOn?: string,
+    onTaken?: () => void,
+  ): Promise<void> {
     if (ids.some((id) => jobOfSnapshot(id, name) !== job))
       throw new QuorateError("NotOurs", `snapshot ${JSON.stringify(name)} is not named after job ${job}`);
-    for (const volume of ids.map((id) => this.#volume(id)))
-      await volume.change(async (record) => {
+    let left = ids.length;
+    const take = (volume: BtrfsVolume) =>
+      volume.change(async (record) => {
         await this.#btrfs.snapshot(volume.live, volume.version(name));
+        if (--left === 0) onTaken?.();
         const { uuid } = await this.#btrfs.show(volume.version(name));
         return withSnapshot(record, { id: uuid, name, heldBy: [], stamp });
       });
+    // Concurrent snapshots can share one btrfs transaction, which shortens the guest's pause.
+    const takes = ids.map((id) => this.#volume(id)).map(take);
+    await Promise.allSettled(takes);
+    await Promise.all(takes);
+  }
+
+  flush(): Promise<void> {
+    return this.#btrfs.sync(this.#path);
   }
 
   stamp(id: VolumeId, stamp: Stamp | undefined, snapshot?: SnapshotRef): Promise<void> {
