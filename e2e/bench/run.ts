@@ -11,6 +11,7 @@ import { containers } from "./containers.ts";
 import { failover } from "./failover.ts";
 import { failoverByControlPlane } from "./failover-control-plane.ts";
 import { failoverOfMany } from "./failover-many.ts";
+import { freezes } from "./freezes.ts";
 import { idle } from "./idle.ts";
 import { intervals } from "./intervals.ts";
 import { joins } from "./joins.ts";
@@ -64,6 +65,9 @@ const USAGE = `usage: node e2e/bench/run.ts [BENCH ...]     (default: all)
       --seconds N      measured for so long, several times [20]
   intervals        20 guests that are replicated every 5 seconds, idle and writing: processor, pauses, API writes (root; minutes)
       --seconds N      measured for so long, three times [60 here]
+  freezes          how long a writing container and machine stand still for a replication run, on btrfs in TMPDIR (root; 20 minutes)
+      --runs N         medians of so many rounds [5 here]
+      --seconds N      between two rounds [60 here]
   joins            seconds until the Nth host has joined, and what corosync costs at rest with so many (root; minutes)
       --hosts N        up to so many [9 here]
       --seconds N      measured for so long at each size [10 here]
@@ -213,6 +217,7 @@ const benches: Readonly<Record<string, () => Promise<void> | void>> = {
   },
   limits,
   synchronous: () => synchronous({ runs: count("runs", 5) }),
+  freezes: () => freezes({ runs: count("runs", 5), seconds: count("seconds", 60) }),
   "zfs-holes": zfsHoles,
   idle: () => {
     const why = whyNoLab();

@@ -8,7 +8,7 @@ import { type GuestDefinition, Guests, MachineSupport } from "../../../../guests
 import type { Host } from "../../../../host/index.ts";
 import type { StorageDriver } from "../../../../storage/drivers/index.ts";
 import { openStorage } from "../../../../storage/drivers/testing/open-storage.ts";
-import { replicate } from "../../../jobs/index.ts";
+import { type ReplicationParts, replicate } from "../../../jobs/index.ts";
 import { startTransferServer, TransferClient } from "../../../jobs/transfer/index.ts";
 import { testAuthority } from "../../../jobs/transfer/testing/index.ts";
 import { HostSyncSource, HostSyncTarget, type JoinOptions, type Session } from "../index.ts";
@@ -34,6 +34,7 @@ export async function syncNode(name: string, host: Host, pool: StorageDriver, gu
     vmidOf: () => guest().vmid,
     mayList: allow,
     mayReceive: allow,
+    hasFileSystems: () => guest().volumes.some(({ fileSystem }) => fileSystem),
   });
   const support = new MachineSupport({ host, accelerator: "TCG" });
   const agent = () => {
@@ -65,13 +66,17 @@ export async function btrfsSyncNode(name: string, host: Host, guest: GuestDefini
 }
 
 /** An ordinary run. @returns for each volume, whether it was full or incremental */
-export async function run(from: SyncNode, to: SyncNode): Promise<string[]> {
+export async function run(
+  from: SyncNode,
+  to: SyncNode,
+  { job, ...own }: { job?: string } & Partial<ReplicationParts> = {},
+): Promise<string[]> {
   const [{ host, storage, identity }, guest] = [from, from.guest()];
   const target = new TransferClient({ node: to.name, addresses: [address], port: to.port, identity });
   const volumes = guest.volumes.map((ref) => ({ ...ref, guest: guest.uid ?? "" }));
   const result = await replicate(
-    { job: `${guest.vmid}-1`, source: from.name, target: to.name, volumes },
-    { host, storage, target, quiesce: (level) => from.drivers.quiesce(guest, level), record: async () => {} },
+    { job: job ?? `${guest.vmid}-1`, source: from.name, target: to.name, volumes },
+    { host, storage, target, quiesce: (level) => from.drivers.quiesce(guest, level), record: async () => {}, ...own },
   );
   assert.ok(result.outcome === "Succeeded", result.log.join("\n"));
   return result.volumes.map(({ kind }) => kind);
