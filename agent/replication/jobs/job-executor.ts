@@ -108,11 +108,8 @@ export class JobExecutor {
     // Whether to write the job's status before sending data. That acknowledges a user's request for a run. It also
     // records the job's first attempt, without which deleting the job would not remove its copies.
     const isAnnounced = base.observedRunNow !== job.status?.observedRunNow || job.status?.lastAttemptTime === undefined;
-    const { isRoutine, isQuiet, survey } = this.#intervals.begins(
-      job,
-      guest,
-      isAnnounced || isAwaited || base !== begun,
-    );
+    const isUrgent = isAnnounced || isAwaited || base !== begun;
+    const { isRoutine, isQuiet, survey } = this.#intervals.begins(job, guest, isUrgent);
     if (isAnnounced) await this.write(job, base);
     // Drop the volumes that this run omits from `status.copies`. A failed status write must not prevent the run.
     else if (base !== begun && !mode.isFinalSync) await this.write(job, base).catch(() => undefined);
@@ -153,9 +150,7 @@ export class JobExecutor {
     }
     await display.end();
     const run = { job: name, namespace, run: result.log };
-    const reason = result.outcome === "Succeeded" ? "" : result.reason;
-    runs.inc({ namespace, replicationjob: name, outcome: result.outcome, reason });
-    if (result.outcome === "Succeeded") sentBytes.inc({ namespace, replicationjob: name }, result.bytes);
+    countRun(namespace, name, result);
     if (result.outcome === "Succeeded" && written === undefined) return;
     const unwritten = (this.#ended.get(uid)?.unwritten ?? 0) + 1;
     this.#ended.set(uid, { startTime: rfc3339(startedMs), endedMs: clock.elapsedMs(), unwritten });
@@ -267,6 +262,12 @@ export class JobExecutor {
   senderOf(job: ReplicationJob, guest: Guest): Sender {
     return { job, guest, volumes: this.#volumesHere(guest) };
   }
+}
+
+function countRun(namespace: string, name: string, result: ReplicationResult): void {
+  const reason = result.outcome === "Succeeded" ? "" : result.reason;
+  runs.inc({ namespace, replicationjob: name, outcome: result.outcome, reason });
+  if (result.outcome === "Succeeded") sentBytes.inc({ namespace, replicationjob: name }, result.bytes);
 }
 
 function sharedId(id: string): string {
