@@ -85,6 +85,7 @@ export class LastWrites {
     const { api, corosync, disks, time } = this.#world;
     const hasJob = api
       .all(REPLICATION_JOBS)
+      .filter(({ spec }) => !spec.suspend)
       .some(
         ({ metadata, spec, status }) =>
           !metadata.deletionTimestamp && spec.guestName === guest.name && status?.targetNodeName === target,
