@@ -8,6 +8,7 @@ import {
   hadDisks,
   isStandby,
   jobsByGuest,
+  manualLockMessage,
   missingRecordHold,
   restoreRemark,
   uidsOf,
@@ -93,13 +94,19 @@ export function observationOf(
         updatedNodes(jobs.get(name) ?? []),
         maySend,
       );
-    const waits = named(view.nodes, node)?.isAwaited && coldStartRemark(node, objects.cluster.metadata.namespace);
-    return { guest, runsOn, heard, lost, remark: remark || waits || "", fresh };
+    return { guest, runsOn, heard, lost, remark: remark || remarkOn(guest, node, objects, view), fresh };
   };
 }
 
-function coldStartRemark(node: string, namespace = ""): string {
-  return `. All hosts were off, so HA waits up to five minutes for ${node}. If it stays off: kubectl quorate confirm-off ${node} -n ${namespace}`;
+/** A sentence that names what keeps HA from starting the guest, and the remedy. Empty if nothing is known to. */
+function remarkOn(guest: Guest | undefined, node: string, { cluster }: ClusterObjects, view: CrmView): string {
+  const { namespace } = cluster.metadata;
+  if (cluster.spec.ha.disarm !== undefined)
+    return `. HA is disarmed; to resume it: kubectl quorate arm -n ${namespace}`;
+  if (named(view.nodes, node)?.isAwaited)
+    return `. All hosts were off, so HA waits up to five minutes for ${node}. If it stays off: kubectl quorate confirm-off ${node} -n ${namespace}`;
+  const lock = manualLockMessage(guest);
+  return lock === undefined ? "" : `. Its ${lock}`;
 }
 
 /** Returns a lookup of the highest mirror epoch on a guest's disks, on the node where it last ran; 0 if none. */

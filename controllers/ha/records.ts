@@ -256,7 +256,7 @@ function describe(resource: HAResource, record: GuestRecord, fresh: Finding | un
     case "Error":
       return "HA leaves it alone; the condition Error has the cause and the remedy";
     case "Freeze":
-      return "left as it is while its node restarts, or the cluster is shut down or disarmed";
+      return `left as it is while ${record.node} restarts, or the cluster is shut down or disarmed`;
     default:
       return resource.status?.result?.outcome === "Failed" ? (resource.status.result.message ?? "") : "";
   }

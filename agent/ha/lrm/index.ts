@@ -4,7 +4,7 @@
  * resets.
  */
 
-export { otherMembers, silencesOfMembers, readInputs } from "./inputs.ts";
+export { otherMembers, readInputs, silencesOfMembers } from "./inputs.ts";
 export { LeaseFile } from "./lease-file.ts";
 export { Lrm } from "./lrm.ts";
 export { NodeLease } from "./node-lease.ts";

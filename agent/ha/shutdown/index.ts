@@ -5,7 +5,7 @@
 export { ClusterShutdown } from "./cluster/cluster-shutdown.ts";
 export { type ShutdownLink, shutdownLink } from "./cluster/link.ts";
 export { requestClusterShutdown } from "./cluster/local-request.ts";
-export { ClusterStartup, PEERS_WITHIN_MS } from "./cluster/startup.ts";
+export { ClusterStartup } from "./cluster/startup.ts";
 export { endHost } from "./end-host.ts";
 export { removeShutdownUnit } from "./install.ts";
 export { isPreparingForShutdown } from "./kind.ts";
