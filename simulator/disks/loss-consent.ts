@@ -3,7 +3,7 @@
  *
  * - consent: a person has accepted the loss since the guest's last start.
  * - prefers-availability: the HAResource says so.
- * - host-vanished, pool-died: that happened while the guest ran, and the copy is within its age limit.
+ * - host-vanished: that happened while the guest ran, and the copy is within its age limit.
  *
  * A restore and an unplanned promotion need no reason here, because they define the guest's newest data.
  */
@@ -87,7 +87,7 @@ export class LossConsent {
     const limitMs = Math.max(-1, ...lenders.map(([, copy]) => copy.limitMs));
     const objection = () => {
       if (resource?.guest !== undefined) return { cause: "no-ha" };
-      if (!hasVanished(run)) return { cause: run.end ?? "killed-or-crashed" };
+      if (run.end !== "host-vanished") return { cause: run.end ?? "killed-or-crashed" };
       if (limitMs < 0) return { cause: "no-job" };
       if (this.#awaitsBoot(run)) return { cause: "slow-boot" };
       return lostMs > limitMs && { cause: "too-old", excessMs: lostMs - limitMs, ...late };
@@ -144,10 +144,6 @@ export class LossConsent {
 
 export function prefersAvailability(resource: AnyResource | undefined): boolean {
   return resource?.spec.failoverPolicy === "PreferAvailability";
-}
-
-function hasVanished({ end }: Run): boolean {
-  return end === "host-vanished" || end === "pool-died";
 }
 
 function periodOf({ intervalSeconds, schedule }: ReplicationJob["spec"]): number {
