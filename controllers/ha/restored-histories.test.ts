@@ -187,7 +187,7 @@ describe("after a restore", () => {
     world.observe();
     assert.ok(world.state.storeWentBack);
     world.pass(3, ["n1", "n2"], ["n1", "n2", "n3"]);
-    assert.match(world.state.storeWentBack?.waitsFor ?? "", /n3 has not renewed/);
+    assert.match(world.state.storeWentBack?.waitsFor ?? "", /n3 has yet to renew/);
     world.now += 1000;
     world.owner = "n1";
     world.renew("n1", { beat: 500_000, guests: ["web"] });

@@ -57,8 +57,8 @@ describe("after an etcd restore", () => {
   });
 
   test("it waits for each live node to renew, and to say which guests run there", () => {
-    assert.match(waitsFor({}) ?? "", /agent of node n1 has not renewed its Lease since/);
-    assert.match(waitsFor({ nodes: spoken(1000) }) ?? "", /n1 has not renewed/);
+    assert.match(waitsFor({}) ?? "", /agent of node n1 has yet to renew its Lease/);
+    assert.match(waitsFor({ nodes: spoken(1000) }) ?? "", /n1 has yet to renew/);
     const { guests: _guests, ...silent } = node({ spokeAt: 2000 });
     assert.match(
       waitsFor({ nodes: { ...spoken(2000), n2: silent } }) ?? "",
@@ -66,7 +66,7 @@ describe("after an etcd restore", () => {
     );
     assert.match(
       waitsFor({ nodes: spoken(2000, { n3: { agentAlive: false, spokeAt: 500 } }) }) ?? "",
-      /n3 has not renewed/,
+      /n3 has yet to renew/,
     );
     assert.match(waitsFor({ nodes: spoken(2000), strangers: ["n9"] }) ?? "", /n9 .* has no ClusterNode/);
     assert.equal(waitsFor({ nodes: spoken(2000) }), undefined);
