@@ -229,7 +229,7 @@ export class NodeAgent {
     return loop("cluster-shutdown", TICK_MS, work, { ...this.#context, signal });
   }
 
-  /** After a cluster shutdown, delays the LRM until the other hosts are back. */
+  /** After a cluster shutdown, delays the LRM until the hosts that the start order depends on are back. */
   async #awaitOtherHosts(signal: AbortSignal): Promise<void> {
     const { caches, clock, events, log } = this.#context;
     const { corosync, keeper, shutdown, startup } = this.#parts.host;

@@ -17,6 +17,8 @@ const EFFECT_MS = 30_000;
 
 /** The commands that the administrator follows, and `why`, which only explains. Any other is left to a person. */
 const OTHER_COMMAND = /kubectl (?!quorate (why|consent|confirm-off|arm|adopt -n)\b)/;
+/** An edit of a manifest is left to a person too. */
+const EDIT = /; take spec\.\w+ out\b/;
 
 interface Attended extends Stage {
   readonly judge: Judge;
@@ -98,7 +100,8 @@ export class Remedies {
       ...ifSays("arm", { op: "arm" }),
       ...ifSays("adopt -n", { op: "cluster.adopt" }),
     ];
-    return { says, ops, hasOther: OTHER_COMMAND.test(says) || named.some((node) => this.#hasLostDisks(guest, node)) };
+    const needsPerson = OTHER_COMMAND.test(says) || EDIT.test(says);
+    return { says, ops, hasOther: needsPerson || named.some((node) => this.#hasLostDisks(guest, node)) };
   }
 
   /** The messages of the guest's conditions that report a problem, and of the Cluster's that they refer to. */

@@ -82,6 +82,6 @@ export function unattended(namespace: string, cluster: Cluster | undefined): Fin
     const message = `no Cluster in namespace "${namespace}"; apply one first`;
     return { type, status: "False", reason: "ClusterNotFound", message };
   }
-  const message = `Cluster "${cluster.metadata.name}" has no hosts yet, so nothing is decided; see its conditions`;
+  const message = `Cluster "${cluster.metadata.name}" has no hosts yet, so nothing is decided; see its condition Adopted`;
   return { type, status: "Unknown", reason: "ClusterNotReady", message };
 }

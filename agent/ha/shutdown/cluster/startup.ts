@@ -26,14 +26,18 @@ export class ClusterStartup {
   }
 
   /**
-   * The hosts for which the LRM must still wait. Without an LRM, an agent publishes no membership, so the CRM has no
-   * proof to fence a host that boots more slowly.
+   * The hosts for which the LRM must still wait, because their guests have a place in the start order.
    * @param members the other members of corosync
    */
   awaited(members: readonly string[]): readonly string[] {
     const { caches, clock } = this.#context;
     if (this.#record === undefined || clock.elapsedMs() >= this.#waitsUntil) return [];
-    return this.#record.peers.filter((peer) => caches.node(peer) && !(members.includes(peer) && this.#hasBooted(peer)));
+    const ordered = this.#record.guests.flatMap(({ name }) => {
+      const guest = caches.guest(name);
+      return guest?.spec.startOrder === undefined ? [] : guest.status?.nodeName;
+    });
+    const isBack = (peer: string) => members.includes(peer) && this.#hasBooted(peer);
+    return this.#record.peers.filter((peer) => ordered.includes(peer) && caches.node(peer) && !isBack(peer));
   }
 
   /** Whether the guest ran before the shutdown. It then starts as if it had `spec.onBoot`. */
