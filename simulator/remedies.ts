@@ -15,6 +15,9 @@ const SILENT_MS = 400_000;
 /** How long the administrator lets a remedy work before reading the conditions again. */
 const EFFECT_MS = 30_000;
 
+/** `Health` is sampled each second, so a shorter look back can miss a fault. */
+const SAMPLED_MS = 2_000;
+
 /** The commands that the administrator follows, and `why`, which only explains. Any other is left to a person. */
 const OTHER_COMMAND = /kubectl (?!quorate (why|consent|confirm-off|arm|adopt -n)\b)/;
 /** An edit of a manifest is left to a person too. */
@@ -61,7 +64,7 @@ export class Remedies {
     return () => {
       if (time.now - actedAt < EFFECT_MS) return false;
       // Conditions are out of date without controllers.
-      if (!isRepaired && !this.#health.controls(0)) return true;
+      if (!isRepaired && !this.#health.controls(SAMPLED_MS)) return true;
       const isDown = new Set(down());
       for (const guest of open) {
         const { says, ops, hasOther } = this.#shown(guest);
@@ -94,7 +97,7 @@ export class Remedies {
       ...faulty.map((node) => ({ op: "host.repair", node })),
       // A host that is merely cut off is never confirmed.
       ...faulty
-        .filter((node) => this.#health.isOff(node, 0))
+        .filter((node) => this.#health.isOff(node, SAMPLED_MS))
         .flatMap((node) => ifSays(`confirm-off ${node}`, { op: "node.confirm-off", node })),
       ...ifSays("consent", { op: "service.consent", service: guest }),
       ...ifSays("arm", { op: "arm" }),
@@ -120,7 +123,7 @@ export class Remedies {
   #hasFault(node: string): boolean {
     const { api } = this.#world;
     const host = this.#world.host(node);
-    const works = this.#health.isKnown(node, 0) && this.#health.transfers(node, 0);
+    const works = this.#health.isKnown(node, SAMPLED_MS) && this.#health.transfers(node, SAMPLED_MS);
     const mayArm = host.keeper.isWell && !host.device.isGone && !hasFailedReset(api, host);
     return !works || !mayArm || host.isInMaintenance(api);
   }
