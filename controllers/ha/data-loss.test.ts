@@ -158,7 +158,7 @@ describe("the copies that a failover may use by default", () => {
     assert.equal(judged({ end: "Running", state: "Started" }).reason, "Copied");
     assert.match(
       judged({ end: "Stopped", state: "Stopped" }).message,
-      /may have stopped the guest in order: if n1 is lost/,
+      /where the guest has stopped or may have: if n1 is lost/,
     );
   });
 

@@ -114,8 +114,7 @@ function consentCauseOf(
   const isUnharmed = own?.is === "StorageFailed" && own.isFull && findCondition(guest, "Ready")?.status !== "False";
   if (own?.is !== "Newest" && !(isUnharmed && end === "Running")) return "HostIsUp";
   const isRefused = status?.state === "Recovery" && status.nodeName === node;
-  if (end === "Running" && !isRefused) return undefined;
-  return guest.status?.state === "Stopped" ? "Stopped" : "Unobserved";
+  return end === "Running" && !isRefused ? undefined : "Stopped";
 }
 
 /** After an etcd restore, a host can report the disks of an erased run, and be lost before it publishes its ledger. */

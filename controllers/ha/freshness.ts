@@ -76,13 +76,11 @@ export function freshness(
   const isUpdated = copies.some(([other]) => updated.includes(other));
   const old = `the newest copy, on ${where}, ${describeAge(time)} ${exceededLimit(spec, limits, node, isUpdated)}`;
   const consent = `for your consent to lose what it wrote since: kubectl quorate consent ${name} -n ${namespace}`;
-  if (limits.consentCause === "HostIsUp" && (isLost || data[node]?.is === "StorageFailed"))
-    return finding("False", "ConsentNeeded", `${old}. It waits for the disks on ${node}, or ${consent}`);
-  if (isLost)
+  if (isLost || (limits.consentCause === "HostIsUp" && data[node]?.is === "StorageFailed"))
     return finding(
       "False",
       "ConsentNeeded",
-      `${node} is lost or lacks its data, and ${old}. It waits for ${node}, or ${consent}`,
+      `${old}. It waits for ${node} and its disks, with which it loses nothing, or ${consent}`,
     );
   const waits = `${old}: if ${node} is lost, it waits for ${node}, or for your consent`;
   if (isUpdated || isLimitedByPause || limits.hidingVolume) return finding("False", "TooOld", waits);
@@ -111,9 +109,7 @@ function exceededLimit(spec: HAResource["spec"], limits: Data, node: string, isU
     return `outdated, because the newer data lack volume "${hidingVolume}"; to use them, undo the last change of that volume`;
   if (isLimitedByPause) return "older than onTargetFailure: Pause allows";
   if (consentCause === "HostIsUp") return `older than the unavailable disks on ${node}`;
-  if (consentCause === "Stopped") return `before the guest stopped on ${node}`;
-  if (consentCause === "Unobserved")
-    return `older than the disks on ${node}, and that host may have stopped the guest in order`;
+  if (consentCause === "Stopped") return `older than the disks on ${node}, where the guest has stopped or may have`;
   const isDisposable = spec.failoverPolicy === "PreferAvailability";
   if (!isUpdated && !isDisposable) return "not updated by an active ReplicationJob";
   if (spec.maxDataAgeSeconds !== undefined) return "older than spec.maxDataAgeSeconds allows";

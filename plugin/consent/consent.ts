@@ -22,10 +22,14 @@ export async function consent(client: Api, namespace: string, name: string): Pro
   const value = consentOf(resource, guest, inventory ? [inventory] : []);
   if (consentRequest(resource) === undefined || value === undefined) {
     const why = `see kubectl quorate why ${name} -n ${namespace}`;
-    throw new QuorateError("NoConsentNeeded", `${name} does not wait for your consent to older data; ${why}`);
+    const isGiven = value !== undefined && metadata.annotations?.[DATA_LOSS_ANNOTATION] === value;
+    const state = isGiven
+      ? "has your consent already"
+      : "does not wait for your consent at present; a lost host is fenced first";
+    throw new QuorateError("NoConsentNeeded", `${name} ${state}; ${why}`);
   }
   const annotations = { [DATA_LOSS_ANNOTATION]: value };
   const patch = { metadata: { uid: metadata.uid, annotations } };
   await client.mergePatch(HA_RESOURCES, { namespace, name }, patch, AS_PLUGIN);
-  return `${name}: fails over to a copy on an online node. The disks on ${status?.nodeName} keep what it wrote after that`;
+  return `${name}: fails over to a copy on an online node. The writes that the copy lacks stay on the disks of ${status?.nodeName}`;
 }

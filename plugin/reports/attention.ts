@@ -9,6 +9,7 @@ import {
 } from "../../crds/index.ts";
 import { duration } from "../shared/age.ts";
 import { type ClusterView, leaseOfNode, type Safeguard } from "../shared/cluster-view.ts";
+import { leftDisks } from "./left-disks.ts";
 
 /**
  * The controllers mark an agent as not ready when it stops renewing its Lease. If they have not done so this long after
@@ -20,7 +21,8 @@ export const SHUTDOWN_COMPLETE = "complete; power the hosts on to start the clus
 
 export function problemsIn(view: ClusterView, safeguards: readonly Safeguard[]): Problem[] {
   const { cluster, nodes, guests, resources, groups, rules, jobs, nowMs } = view;
-  return findProblems([cluster, ...nodes, ...guests, ...resources, ...groups, ...rules, ...jobs, ...safeguards], nowMs);
+  const objects = [cluster, ...nodes, ...guests, ...resources, ...groups, ...rules, ...jobs, ...safeguards];
+  return [...findProblems(objects, nowMs), ...leftDisks(view)];
 }
 
 /** The explanation of the data loss that a failover needs the user to accept. Undefined if it needs no consent. */

@@ -314,7 +314,9 @@ function guestReport(name: string, guest: Guest | undefined, resource: HAResourc
   const owner = guest?.status?.nodeName ?? nodeName;
   const lock = manualLock(guest);
   const restart = findCondition(guest, "RestartRequired");
-  const consent = consentRequest(resource) && `needs your consent to a loss of data; see kubectl quorate why ${name}`;
+  const consent =
+    consentRequest(resource) &&
+    `needs your consent to a loss of data; see kubectl quorate why ${name} -n ${resource?.metadata.namespace}`;
   return {
     name,
     exists: guest !== undefined,

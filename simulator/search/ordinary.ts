@@ -31,7 +31,7 @@ export function ordinaryPlan(kind: Kind, seed: number, index: number): Plan {
   return withHistory(setup, steps);
 }
 
-/** Assigns the roles anew after each wait for a healthy cluster, because the guest may have moved. */
+/** Assigns the roles again after each wait for a healthy cluster, because the guest may have moved. */
 function withTurns(steps: readonly Step[], episode: number): Step[] {
   let turn = 0;
   return steps.map(([at, ...ops]) => [

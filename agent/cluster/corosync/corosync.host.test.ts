@@ -200,7 +200,7 @@ test("two hosts that cannot reach each other both report it, and the third reach
   skip: ringUnavailable(),
 }, async () => {
   // The token outlasts the test. Once it is lost, corosync forms one membership after another in this topology, and
-  // can leave queries unanswered for as long as that goes on. The links have their own timers.
+  // can leave queries unanswered for as long as that lasts. The links have their own timers.
   await using ring = await makeRing({ tokenMilliseconds: 600_000 });
   const nodes = [await ring.addNode(), await ring.addNode(), await ring.addNode()];
   for (const node of nodes) {

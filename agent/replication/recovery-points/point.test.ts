@@ -14,7 +14,7 @@ test("what a promotion left at a standby stays, with its size and the command, a
   assert.deepEqual(exemption({ ...REPLACED, stored, isOfStandby: true, isRetained: true }), {
     reason: "LostWrites",
     message:
-      "it may hold writes that no other disk has; to destroy its 4.7 GiB on n1: kubectl quorate recovery-points discard p -n lab",
+      "it may hold writes that no other disk has; to look inside: kubectl quorate recovery-points inspect p -n lab; to destroy its 4.7 GiB on n1: kubectl quorate recovery-points discard p -n lab",
   });
 });
 

@@ -143,7 +143,8 @@ function undecided(
   why: string,
 ): Pick<Finding, "reason" | "message"> {
   const size = `${inUnits(stored.bytes)} on ${object.spec.location.node}`;
-  return { reason, message: `${why}; to destroy its ${size}: ${commandFor(object, "discard")}` };
+  const look = `to look inside: ${commandFor(object, "inspect")}`;
+  return { reason, message: `${why}; ${look}; to destroy its ${size}: ${commandFor(object, "discard")}` };
 }
 
 function commandFor({ metadata: { name, namespace } }: RecoveryPoint, verb: string): string {

@@ -30,6 +30,12 @@ export async function promote(
   if (known === undefined) throw refused("its Guest is gone; inspect it, and copy what you need");
   const { name, uid } = known.metadata;
   const { volume } = stored.volume;
+  const elsewhere = () =>
+    refused(
+      `${name} must have run on ${node} last; move it there while it runs (kubectl quorate migrate ${name} ${node} -n ${namespace}), and stop it`,
+    );
+  // The lock of a guest that has left would be reported as a migration.
+  if (known.status?.nodeName !== node) throw elsewhere();
   const check = async () => {
     const key = { namespace, name };
     const [guest, resource] = await Promise.all([client.get(GUESTS, key), client.get(HA_RESOURCES, key)]);
@@ -44,9 +50,7 @@ export async function promote(
     await storage.replication.finishRecoveryPoint(stored.volume);
     const [state] = await storage.inspect([stored.volume]);
     if (guest.status?.nodeName !== node || nodeOfDisk(guest, volume) !== node || state?.replicaOf !== undefined)
-      throw refused(
-        `${name} must have run on ${node} last; move it there while it runs (kubectl quorate migrate ${name} ${node} -n ${namespace}), and stop it`,
-      );
+      throw elsewhere();
     if ((resource ?? implicitResource(guest)).spec.state === "Started")
       throw refused(
         `${resource ? "HA is to keep" : "Quorate is to keep"} ${name} running; first: kubectl quorate stop ${name} -n ${namespace}`,

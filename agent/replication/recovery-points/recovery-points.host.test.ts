@@ -243,7 +243,7 @@ describe("RecoveryPoints", { skip: whyNoControlPlane() ?? btrfsMissing() }, () =
     for (const hours of [10_000, 10_000]) await pass(hours);
     assert.deepEqual([status?.cause, (await first()).status?.expiryTime], ["NodeLost", undefined]);
     assert.deepEqual(await problems(), [
-      `it may hold writes that no other disk has; to destroy its 1 MiB on n1: kubectl quorate recovery-points discard ${metadata.name} -n lab`,
+      `it may hold writes that no other disk has; to look inside: kubectl quorate recovery-points inspect ${metadata.name} -n lab; to destroy its 1 MiB on n1: kubectl quorate recovery-points discard ${metadata.name} -n lab`,
     ]);
     await request({ state: "Inspected" });
     assert.deepEqual([await read((await first()).status?.path), await reason("Expiring")], ["lost", "LostWrites"]);

@@ -76,7 +76,7 @@ const EVENTS: {
     reason: "NoRecoveryNode",
     level: "err",
     message: (s, d) =>
-      `guest ${s} of node ${d.node} has no node to recover on; it starts as soon as a node is online that has recent enough data and that its rules allow; see kubectl quorate why ${s}`,
+      `guest ${s} of node ${d.node} has no node to recover on; it waits for its node, for another that has recent enough data and that its rules allow, or for consent; its condition Fresh says which`,
   },
   "guest.start-failed": {
     reason: "StartFailed",

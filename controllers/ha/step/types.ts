@@ -348,7 +348,7 @@ export interface GuestView {
   /** Automatic recovery uses no copy older than this timestamp. If absent, any age is accepted. */
   readonly oldestData?: number;
   /** Why any loss needs consent, whatever the age of the copies. */
-  readonly consentCause?: "Stopped" | "Unobserved" | "HostIsUp";
+  readonly consentCause?: "Stopped" | "HostIsUp";
   /** `onTargetFailure: Pause` determines `oldestData`, and forbids a live migration. */
   readonly isLimitedByPause?: true;
   /** The target of the guest's last synchronous session. */
