@@ -237,7 +237,11 @@ export class DataRules implements DiskObserver {
     const resource = this.#resource(guest);
     this.#lastWrites.stopped(guest, node, resource);
     if (this.#world.scenario.cluster.ordinary && !prefersAvailability(resource))
-      this.#judge.check("data.stopped-to-wait", guest.name, stoppedToWait(this.#world, node, this.#judge.ops));
+      this.#judge.check(
+        "data.stopped-to-wait",
+        guest.name,
+        stoppedToWait(this.#world, guest.name, node, this.#judge.ops),
+      );
   }
 
   written(write: StoreWrite): void {

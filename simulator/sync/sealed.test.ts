@@ -22,7 +22,11 @@ import { MemoryStorage } from "../disks/memory-storage.ts";
 import { numberOf } from "../disks/records.ts";
 import { leftOfMoves } from "../storage-moves/move-rules.ts";
 import { World } from "../world.ts";
-import { api, deleteJob, drain, link, of, play, pool, power, service } from "./testing.ts";
+import { api, deleteJob, drain, link, of, play as playHistory, pool, power, service } from "./testing.ts";
+
+/** The guest prefers availability, so that a wrong choice of data shows as a loss instead of a wait. */
+const play = (steps, until, options = {}) =>
+  playHistory(steps, until, { ...options, guest: { prefers_availability: true, ...options.guest } });
 
 /** Plays with `acts`, by second: changes that no operation can make. `cloned` is the highest record of node2's clones. */
 async function observe(steps, until, { acts = {}, ...options } = {}) {

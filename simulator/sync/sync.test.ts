@@ -52,8 +52,15 @@ for (const [defect, steps] of Object.entries({
   });
 
 if (LONG) {
-  for (const [name, steps, until = 80] of [
-    ["is isolated, but reaches the API server", { 25: [{ op: "node.ring", node: "node1", up: false }, link(false)] }],
+  // By default, a guest keeps running on an isolated source, and an unconfirmed copy can need consent.
+  const disposable = { prefers_availability: true };
+  for (const [name, steps, until = 80, guest = {}] of [
+    [
+      "is isolated, but reaches the API server",
+      { 25: [{ op: "node.ring", node: "node1", up: false }, link(false)] },
+      80,
+      disposable,
+    ],
     [
       "is isolated without a keeper",
       {
@@ -66,7 +73,12 @@ if (LONG) {
     ["loses its pool, and its job", { 40: pool("lose", "node1"), 45: deleteJob }, 170],
     ["hangs, is drained, and dies", { 40: pool("suspend", "node1"), 42: drain("node1"), 70: power("node1") }, 130],
     ["loses its pool", { 25: { op: "pool.lose", node: "node1" } }, 140],
-    ["dies during a long outage of the API server", { 25: api(false), 70: power("node1"), 75: api(true) }, 140],
+    [
+      "dies during a long outage of the API server",
+      { 25: api(false), 70: power("node1"), 75: api(true) },
+      140,
+      disposable,
+    ],
     [
       "dies after both agents have restarted",
       {
@@ -77,7 +89,7 @@ if (LONG) {
     ],
   ])
     test(`nothing is lost when the source ${name}`, async () => {
-      const { start, reasons } = await play(steps, until);
+      const { start, reasons } = await play(steps, until, { guest });
       assert.deepEqual([start, reasons.filter((reason) => reason !== "JoinFailed")], [["node2", 0], []]);
     });
 
@@ -99,7 +111,10 @@ if (LONG) {
     "the target failed during its promotion": { 39: atPromotion(power("node2")), 40: power("node1") },
   }))
     test(`the clones become recovery points after a start from an older copy, when ${name}`, async () => {
-      const { start, newest, kept, claims, state } = await play({ ...steps, 130: power("node2", true) }, 170, five);
+      const { start, newest, kept, claims, state } = await play({ ...steps, 130: power("node2", true) }, 170, {
+        ...five,
+        guest: { ...five.guest, ...disposable },
+      });
       assert.deepEqual([start[0], claims, state], ["node3", [false], "InSync"]);
       assert.equal(kept.filter((record) => record > newest - start[1] + 20).length, 2, `${kept}`);
     });
@@ -146,7 +161,8 @@ if (LONG) {
     const cut = { 25: [{ op: "network.pair", nodes: ["node1", "node2"], up: false }, link(false)] };
     assert.equal((await play(cut, 90, two)).reasons[0], "TargetFailed");
     const guest = { node: "node2", jobs: { node1: { schedule: "daily", synchronous: "Continue" } } };
-    assert.deepEqual((await play(cut, 120, { ...two, guest })).start, ["node1", 0]);
+    assert.deepEqual((await play(cut, 60, { ...two, guest })).start, ["node2", 0]);
+    assert.deepEqual((await play(cut, 120, { ...two, guest: { ...guest, ...disposable } })).start, ["node1", 0]);
   });
 
   test("a mirror runs beside a session, and a promotion loses nothing", async () => {
