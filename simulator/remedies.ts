@@ -21,7 +21,7 @@ const SAMPLED_MS = 2_000;
 /** The commands that the administrator follows, and `why`, which only explains. Any other is left to a person. */
 const OTHER_COMMAND = /kubectl (?!quorate (why|consent|confirm-off|arm|adopt -n)\b)/;
 /** An edit of a manifest is left to a person too. */
-const EDIT = /; take spec\.\w+ out\b/;
+const EDIT = /; (take spec\.\w+ out|apply one first)\b/;
 
 interface Attended extends Stage {
   readonly judge: Judge;

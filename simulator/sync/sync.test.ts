@@ -185,7 +185,7 @@ if (LONG) {
   });
 
   test("clones outrank another job's snapshots after a long outage of the API server", async () => {
-    const guest = { jobs: { ...third.guest.jobs, node3: { interval: 5 } } };
+    const guest = { ...disposable, jobs: { ...third.guest.jobs, node3: { interval: 5 } } };
     const { start, claims } = await play({ 25: api(false), 70: power("node1"), 75: api(true) }, 140, { guest });
     assert.deepEqual([start, claims], [["node2", 0], [false]]);
   });
@@ -245,7 +245,7 @@ if (LONG) {
 
   test("unconfirmed clones on a node in maintenance are forwarded, like any newest copy", async () => {
     const outage = { 22: drain("node2"), 25: api(false), 70: power("node1"), 75: api(true) };
-    const { start, claims } = await play(outage, 160);
+    const { start, claims } = await play(outage, 160, { guest: disposable });
     assert.deepEqual([start, claims], [["node3", 0], [false]]);
   });
 
