@@ -122,6 +122,9 @@ const oldManifest = once("guest.apply");
 /** What the guest of a motif must have. */
 export type Needs = "nothing" | "copies" | "jobs" | "policy" | "no-copies" | "slow-stop" | "ha-policy";
 
+const runJob = once("job.run", () => ({ target: "$copy" }));
+const yearPasses = once("points.age");
+
 export const ORDINARY: readonly (readonly [Needs, Motif])[] = [
   ["nothing", poweredOff],
   ["copies", slowShutdown],
@@ -140,4 +143,5 @@ export const ORDINARY: readonly (readonly [Needs, Motif])[] = [
   ["nothing", inTurn(oneOf(moveAway, stop, hostLost), oldManifest)],
   ["copies", oneOf(fullPool, until(down("transfer.link")), wrongLabels)],
   ["nothing", oneOf(moveAway, maintenance, restart, inTurn(stop, hostLost, start))],
+  ["copies", inTurn(host(powerCycle), runJob, yearPasses, yearPasses)],
 ];
