@@ -55,6 +55,10 @@ describe("a certificate", () => {
     assert.equal(issued.checkHost("n2"), undefined);
     assert.equal(issued.checkIP("10.6.0.2"), undefined);
   });
+  test("has a CA that is valid although the clock was ahead at its creation", async () => {
+    const { cert } = await newAuthority("lab", now + 100 * day);
+    assert.ok(new X509Certificate(cert).validFromDate.getTime() < now);
+  });
   test("does not outlive its authority", async () => {
     const authority = await newAuthority("lab", now);
     const late = now + 3_640 * day;

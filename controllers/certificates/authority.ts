@@ -7,6 +7,8 @@ export const CURVE = { name: "ECDSA", namedCurve: "P-256", hash: "SHA-256" } as 
 const DAY_MS = 86_400_000;
 /** Certificates are backdated by this much, so that a host whose clock is a little behind accepts a new one. */
 const BACKDATE_MS = 300_000;
+/** The start of every certificate that is not renewed. It is fixed, so that a clock that is ahead cannot spoil it. */
+export const LONG_AGO = new Date("2000-01-01T00:00:00Z");
 export const CERTIFICATE_DAYS = 90;
 export const AUTHORITY_DAYS = 3_650;
 
@@ -18,11 +20,43 @@ export interface Authority {
 
 export async function newAuthority(commonName: string, wallMs: number): Promise<Authority> {
   const keys = await webcrypto.subtle.generateKey(CURVE, true, ["sign", "verify"]);
+  return selfSigned([{ CN: [commonName] }], keys, new Date(wallMs + AUTHORITY_DAYS * DAY_MS));
+}
+
+/** Whether a certificate is not valid yet, and one that begins `LONG_AGO` would be. */
+export function beginsTooLate(notBefore: Date, wallMs: number): boolean {
+  return notBefore.getTime() > Math.max(wallMs, LONG_AGO.getTime());
+}
+
+/** Whether a CA was dated by a clock that was ahead, so that it needs to be `backdated`. */
+export function isPostdated({ cert }: Authority, wallMs: number): boolean {
+  return beginsTooLate(new x509.X509Certificate(cert).notBefore, wallMs);
+}
+
+/**
+ * The same CA with a certificate that begins `LONG_AGO`. It keeps its name, key and end, so that no trust is lost if it
+ * is the present clock that is wrong.
+ */
+export async function backdated(authority: Authority): Promise<Authority> {
+  const { subjectName, publicKey, notAfter } = new x509.X509Certificate(authority.cert);
+  const keys = { publicKey: await publicKey.export(), privateKey: await signingKeyOf(authority) };
+  return selfSigned(subjectName, keys, notAfter);
+}
+
+function signingKeyOf({ key }: Authority): Promise<webcrypto.CryptoKey> {
+  return webcrypto.subtle.importKey("pkcs8", x509.PemConverter.decodeFirst(key), CURVE, true, ["sign"]);
+}
+
+async function selfSigned(
+  name: x509.JsonName | x509.Name,
+  keys: webcrypto.CryptoKeyPair,
+  notAfter: Date,
+): Promise<Authority> {
   const cert = await x509.X509CertificateGenerator.createSelfSigned({
-    name: [{ CN: [commonName] }],
+    name,
     serialNumber: serial(),
-    notBefore: new Date(wallMs - BACKDATE_MS),
-    notAfter: new Date(wallMs + AUTHORITY_DAYS * DAY_MS),
+    notBefore: LONG_AGO,
+    notAfter,
     keys,
     signingAlgorithm: CURVE,
     extensions: [
@@ -99,27 +133,22 @@ export interface Certified {
   readonly publicKey: webcrypto.CryptoKey;
   /** How long the new certificate is valid, unless the CA's certificate expires earlier. */
   readonly days: number;
+  /** Defaults to shortly before now, from which the holder computes when to renew. */
+  readonly notBefore?: Date;
   readonly uses: readonly string[];
   readonly names?: x509.JsonGeneralNames;
 }
 
 export async function certify(authority: Authority, wallMs: number, of: Certified): Promise<x509.X509Certificate> {
   const issuer = new x509.X509Certificate(authority.cert);
-  const signingKey = await webcrypto.subtle.importKey(
-    "pkcs8",
-    x509.PemConverter.decodeFirst(authority.key),
-    CURVE,
-    false,
-    ["sign"],
-  );
   return x509.X509CertificateGenerator.create({
     subject: of.subject,
     issuer: issuer.subject,
     serialNumber: serial(),
-    notBefore: new Date(wallMs - BACKDATE_MS),
+    notBefore: of.notBefore ?? new Date(wallMs - BACKDATE_MS),
     notAfter: new Date(Math.min(wallMs + of.days * DAY_MS, issuer.notAfter.getTime())),
     publicKey: of.publicKey,
-    signingKey,
+    signingKey: await signingKeyOf(authority),
     signingAlgorithm: CURVE,
     extensions: [
       new x509.BasicConstraintsExtension(false, undefined, true),

@@ -5,7 +5,7 @@ import { after, before, describe, it } from "node:test";
 import "reflect-metadata";
 import * as x509 from "@peculiar/x509";
 import { pino } from "pino";
-import { AUTHORITIES, CLUSTER_NODES, type ClusterNode } from "../../crds/index.ts";
+import { AUTHORITIES, CLUSTER_NODES, CLUSTERS, type Cluster, type ClusterNode } from "../../crds/index.ts";
 import { systemClock } from "../../lib/clock.ts";
 import {
   CERTIFICATE_SIGNING_REQUESTS,
@@ -16,7 +16,8 @@ import {
 import { until } from "../../lib/kube/testing/until.ts";
 import { MemoryApi } from "../../simulator/api/memory-api.ts";
 import { type RunningController, runController } from "../runtime/index.ts";
-import { certificateController } from "./controller.ts";
+import { authorityController, certificateController } from "./controller.ts";
+import { authorityFrom } from "./testing/postdated.ts";
 
 const P256 = { name: "ECDSA", namedCurve: "P-256", hash: "SHA-256" } as const;
 
@@ -73,4 +74,20 @@ describe("a request for a certificate", () => {
     await client.delete(CLUSTER_NODES, metadata);
     assert.ok((await ask("leaving", "quorate:agent:leaving:n1", "leaving")).status?.certificate);
   });
+});
+
+it("backdates a CA from a clock that was ahead, and keeps its key, name and end", async (t) => {
+  const client = new MemoryApi(systemClock).client();
+  const { cert, key } = await authorityFrom(Date.now() + 100 * 86_400_000);
+  const data = { "lab.crt": btoa(cert), "lab.key": btoa(key) };
+  await client.create(SECRETS, { metadata: { namespace: "quorate", name: AUTHORITIES }, data });
+  await client.create(CLUSTERS, { metadata: { namespace: "lab", name: "lab" }, spec: {} } as Cluster);
+  const parts = { client, clock: systemClock, log: pino({ level: "silent" }), releaseNamespace: "quorate" };
+  const running = await runController(authorityController(parts), parts);
+  t.after(() => running.stop());
+  const published = await until("the CA", () => client.get(CONFIG_MAPS, { namespace: "lab", name: "quorate-ca" }));
+  const [earlier, now] = [new X509Certificate(cert), new X509Certificate(published.data?.["ca.crt"] ?? "")];
+  assert.ok(now.validFromDate.getTime() < Date.now());
+  assert.ok(now.checkIssued(earlier) && now.verify(earlier.publicKey) && now.publicKey.equals(earlier.publicKey));
+  assert.equal(now.validTo, earlier.validTo);
 });

@@ -18,13 +18,15 @@ import {
 } from "../runtime/index.ts";
 import {
   type Authority,
+  backdated,
+  isPostdated,
   type MalformedRequest,
   newAuthority,
   type ParsedRequest,
   readRequest,
   sign,
 } from "./authority.ts";
-import { type AuthorityRead, decideAuthority, readAuthority } from "./keeping.ts";
+import { type AuthorityRead, decideAuthority, readAuthority, storeAuthority } from "./keeping.ts";
 import { refusalOf } from "./policy.ts";
 
 export interface CertificatesOptions {
@@ -44,7 +46,9 @@ export interface AuthorityFacts {
 }
 
 /** Makes the certificate authority of every cluster. */
-export function authorityController(options: CertificatesOptions): Controller<never, AuthorityFacts> {
+export function authorityController(
+  options: CertificatesOptions,
+): Controller<never, AuthorityFacts & { readonly backdated: Authority }> {
   const { client, releaseNamespace } = options;
   return {
     name: "certificate-authorities",
@@ -52,14 +56,19 @@ export function authorityController(options: CertificatesOptions): Controller<ne
     gather: {
       authority: ({ namespace }) => readAuthority(client, releaseNamespace, namespace),
       newAuthority: ({ namespace }, { wallMs }) => newAuthority(nameOf(namespace), wallMs),
+      backdated: ({ namespace }, _, { authority }) =>
+        backdated(requireAuthority(namespace, releaseNamespace, authority)),
     },
-    plan: ({ clusters, namespace }, _, __, { authority, newAuthority }) => {
+    plan: ({ clusters, namespace }, _, { wallMs }, { authority, newAuthority, backdated }) => {
       if (clusters.length === 0) return { work: NOTHING };
       if (authority === undefined) return { needs: ["authority"] };
       const retired = clusters.flatMap(({ metadata }) => metadata.annotations?.[RETIRE_AUTHORITY_ANNOTATION] ?? []);
       const decided = decideAuthority(namespace, releaseNamespace, authority, newAuthority, retired);
       if ("needs" in decided) return decided;
-      return "first" in decided ? { work: decided.first, requeueAfterMs: 0 } : { work: decided.work };
+      if ("first" in decided) return { work: decided.first, requeueAfterMs: 0 };
+      if (!isPostdated(decided.authority, wallMs)) return { work: decided.work };
+      if (backdated === undefined) return { needs: ["backdated"] };
+      return { work: storeAuthority(namespace, releaseNamespace, authority.kept, backdated), requeueAfterMs: 0 };
     },
   };
 }
@@ -91,10 +100,9 @@ export function certificateController(options: CertificatesOptions): Controller<
       newAuthority: (_, { wallMs }, facts) => newAuthority(nameOf(requireWellFormed(facts).namespace), wallMs),
       certificate: async ({ request }, { wallMs }, { authority, node, ...facts }) => {
         const asked = requireWellFormed(facts);
-        const decided = authority && decideAuthority(asked.namespace, releaseNamespace, authority, undefined);
-        if (decided === undefined || !("authority" in decided)) throw new TypeError("no authority to sign with");
+        const issuer = requireAuthority(asked.namespace, releaseNamespace, authority);
         const addresses = (node?.status?.links ?? []).flatMap((link) => link.address ?? []);
-        return sign(decided.authority, pemOf(request), asked, addresses, wallMs);
+        return sign(issuer, pemOf(request), asked, addresses, wallMs);
       },
     },
     plan: (snapshot, _, now, facts) => planRequest(snapshot, now, facts, releaseNamespace),
@@ -141,6 +149,12 @@ export function planRequest(
       recordEvent("certificate signed", undefined, { request: name, node, namespace }),
     ),
   };
+}
+
+function requireAuthority(namespace: string, releaseNamespace: string, read: AuthorityRead | undefined): Authority {
+  const decided = read && decideAuthority(namespace, releaseNamespace, read, undefined);
+  if (decided === undefined || !("authority" in decided)) throw new TypeError("no authority to sign with");
+  return decided.authority;
 }
 
 /** The common name of the cluster's certificate authority. */

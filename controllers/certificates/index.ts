@@ -2,9 +2,13 @@
 export {
   AUTHORITY_DAYS,
   type Authority,
+  backdated,
+  beginsTooLate,
   CLIENT_AUTH,
   CURVE,
   certify,
+  isPostdated,
+  LONG_AGO,
   newAuthority,
   SERVER_AUTH,
 } from "./authority.ts";

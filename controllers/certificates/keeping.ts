@@ -65,12 +65,9 @@ export function decideAuthority(
   if (isRetired || (cert === undefined && key === undefined)) {
     const { "tls.crt": formerCert, "tls.key": formerKey } = former?.data ?? {};
     const isKnown = !isRetired && formerCert !== undefined && formerKey !== undefined;
-    if (!isKnown && made === undefined) return { needs: ["newAuthority"] };
-    const data = {
-      [certEntry]: isKnown ? formerCert : base64(made?.cert ?? ""),
-      [keyEntry]: isKnown ? formerKey : base64(made?.key ?? ""),
-    };
-    return { first: writeKeys({ namespace: releaseNamespace, name: AUTHORITIES }, kept, data, MANAGERS.certificates) };
+    const first = isKnown ? { cert: text(formerCert), key: text(formerKey) } : made;
+    if (first === undefined) return { needs: ["newAuthority"] };
+    return { first: storeAuthority(namespace, releaseNamespace, kept, first) };
   }
   if (cert === undefined || key === undefined) {
     throw new QuorateError(
@@ -86,6 +83,16 @@ export function decideAuthority(
     published?.data?.["ca.crt"] === authority.cert ? NOTHING : apply(CONFIG_MAPS, shown, MANAGERS.certificates),
   );
   return { authority, work };
+}
+
+export function storeAuthority(
+  namespace: string,
+  releaseNamespace: string,
+  kept: Keys,
+  { cert, key }: Authority,
+): Work {
+  const data = { [`${namespace}.crt`]: base64(cert), [`${namespace}.key`]: base64(key) };
+  return writeKeys({ namespace: releaseNamespace, name: AUTHORITIES }, kept, data, MANAGERS.certificates);
 }
 
 function fingerprintOf(pem: string): string {

@@ -1,16 +1,23 @@
 import assert from "node:assert/strict";
+import { webcrypto } from "node:crypto";
 import { describe, test } from "node:test";
 import type { Cluster, ClusterNode } from "../../crds/index.ts";
 import { PODS } from "../../lib/kube/index.ts";
+import { CLIENT_AUTH, CURVE, certify } from "../certificates/index.ts";
+import { authorityFrom } from "../certificates/testing/postdated.ts";
 import type { Keys } from "../keys/index.ts";
 import type { Work } from "../runtime/index.ts";
 import { planCertificates, planPlacement, type QDeviceFacts } from "./controller.ts";
+import { pkcs12 } from "./pkcs12.ts";
 
+const NOW = Date.parse("2027-01-01T00:00:00Z");
+const DAY_MS = 86_400_000;
+const ca = await authorityFrom(NOW - DAY_MS);
 const RELEASE = "quorate-system";
 const NONE: Keys = { data: {}, resourceVersion: undefined };
 const base64 = (text: string) => Buffer.from(text).toString("base64");
 const authorities: Keys = {
-  data: { "_qdevice.crt": base64("CERT"), "_qdevice.key": base64("KEY") },
+  data: { "_qdevice.crt": base64(ca.cert), "_qdevice.key": base64("KEY") },
   resourceVersion: "1",
 };
 const lab = {
@@ -19,7 +26,7 @@ const lab = {
 } as unknown as Cluster;
 
 const plan = (namespace: string, clusters: Cluster[], facts: Partial<QDeviceFacts> = {}) =>
-  planCertificates({ namespace, clusters }, facts, RELEASE);
+  planCertificates({ namespace, clusters }, facts, RELEASE, NOW);
 /** The names of the Secret and of the entries that are written. */
 const written = (answer: ReturnType<typeof plan>): string[] => {
   assert.ok("work" in answer, JSON.stringify(answer));
@@ -43,7 +50,7 @@ describe("the certificates of the outside vote", () => {
   });
 
   test("stay as long as their authority does, and follow the name of the cluster", () => {
-    const data = { "prod.lab.crt": base64("CERT"), "prod.lab.p12": base64("P12") };
+    const data = { "prod.lab.crt": base64(ca.cert), "prod.lab.p12": base64("P12") };
     assert.deepEqual(written(plan("prod", [lab], { authorities, issued: { data, resourceVersion: "2" } })), []);
     const old = { data: { ...data, "prod.lab.crt": base64("OLD") }, resourceVersion: "2" };
     assert.deepEqual(plan("prod", [lab], { authorities, issued: old }), { needs: ["client"] });
@@ -51,6 +58,22 @@ describe("the certificates of the outside vote", () => {
     assert.deepEqual(plan("prod", [renamed], { authorities, issued: { data, resourceVersion: "2" } }), {
       needs: ["client"],
     });
+  });
+
+  test("are replaced if they, or their authority, are not valid yet", async () => {
+    const issuedAt = async (wallMs: number) => {
+      const { publicKey, privateKey } = await webcrypto.subtle.generateKey(CURVE, true, ["sign", "verify"]);
+      const of = { subject: [{ CN: ["lab"] }], publicKey, days: 900, uses: [CLIENT_AUTH] };
+      const file = await pkcs12({ certificate: (await certify(ca, wallMs, of)).rawData, privateKey, nickname: "lab" });
+      return {
+        data: { "prod.lab.crt": base64(ca.cert), "prod.lab.p12": file.toString("base64") },
+        resourceVersion: "2",
+      };
+    };
+    assert.deepEqual(written(plan("prod", [lab], { authorities, issued: await issuedAt(NOW) })), []);
+    assert.deepEqual(plan("prod", [lab], { authorities, issued: await issuedAt(NOW + DAY_MS) }), { needs: ["client"] });
+    const data = { ...authorities.data, "_qdevice.crt": base64((await authorityFrom(NOW + DAY_MS)).cert) };
+    assert.deepEqual(plan("prod", [lab], { authorities: { ...authorities, data } }), { needs: ["newAuthority"] });
   });
 
   test("are there for corosync-qnetd before any cluster asks for it", () => {

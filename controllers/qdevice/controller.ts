@@ -17,15 +17,19 @@ import type { KubeApi } from "../../lib/kube/index.ts";
 import {
   AUTHORITY_DAYS,
   type Authority,
+  backdated,
+  beginsTooLate,
   CLIENT_AUTH,
   CURVE,
   certify,
+  isPostdated,
+  LONG_AGO,
   newAuthority,
   SERVER_AUTH,
 } from "../certificates/index.ts";
 import { type Keys, readKeys, writeKeys } from "../keys/index.ts";
 import { type CacheSnapshot, type Controller, inOrder, NOTHING, type Plan, type Work } from "../runtime/index.ts";
-import { pkcs12 } from "./pkcs12.ts";
+import { notBeforeIn, pkcs12 } from "./pkcs12.ts";
 import { type Qnetd, QnetdObserver } from "./qnetd.ts";
 
 export interface QDeviceOptions {
@@ -37,6 +41,7 @@ export interface QDeviceOptions {
 
 export interface QDeviceFacts {
   readonly authorities: Keys;
+  /** The CA to store: a new one, or the stored one with an earlier start. */
   readonly newAuthority: Authority;
   readonly qnetd: Keys;
   /** The key and certificate of corosync-qnetd, as PKCS #12. */
@@ -71,7 +76,10 @@ export function qdeviceController({
     },
     gather: {
       authorities: secret(AUTHORITIES),
-      newAuthority: (_, { wallMs }) => newAuthority("Quorate QDevice", wallMs),
+      newAuthority: (_, { wallMs }, facts) => {
+        const stored = authorityIn(facts.authorities);
+        return stored === undefined ? newAuthority("Quorate QDevice", wallMs) : backdated(stored);
+      },
       qnetd: secret(QNETD),
       server: (_, { wallMs }, facts) =>
         identity(authorityIn(facts.authorities), wallMs, SERVER_NAME, SERVER_NICKNAME, SERVER_AUTH),
@@ -83,8 +91,8 @@ export function qdeviceController({
       },
       place: () => qnetd.observe(),
     },
-    plan: (snapshot, _, __, facts) => {
-      const certificates = planCertificates(snapshot, facts, releaseNamespace);
+    plan: (snapshot, _, { wallMs }, facts) => {
+      const certificates = planCertificates(snapshot, facts, releaseNamespace, wallMs);
       if ("needs" in certificates || certificates.requeueAfterMs !== undefined) return certificates;
       const placement = planPlacement(snapshot, facts);
       if ("needs" in placement) return placement;
@@ -97,6 +105,7 @@ export function planCertificates(
   { namespace, clusters }: Pick<CacheSnapshot, "namespace" | "clusters">,
   facts: Partial<QDeviceFacts>,
   releaseNamespace: string,
+  wallMs: number,
 ): Plan<never, QDeviceFacts> {
   const cluster = clusters.find(({ spec }) => spec.qdevice !== undefined);
   const isRelease = namespace === releaseNamespace;
@@ -104,16 +113,17 @@ export function planCertificates(
   const { authorities } = facts;
   if (authorities === undefined) return { needs: ["authorities"] };
   const authority = authorityIn(authorities);
-  if (authority === undefined) {
+  if (authority === undefined || isPostdated(authority, wallMs)) {
     if (facts.newAuthority === undefined) return { needs: ["newAuthority"] };
     const { cert, key } = facts.newAuthority;
     const data = { [CERT]: base64(cert), [KEY]: base64(key) };
     const where = { namespace: releaseNamespace, name: AUTHORITIES };
     return { work: writeKeys(where, authorities, data, MANAGERS.certificates), requeueAfterMs: 0 };
   }
-  const server = isRelease ? serverWork(authority, facts, releaseNamespace) : { work: NOTHING };
+  const server = isRelease ? serverWork(authority, facts, releaseNamespace, wallMs) : { work: NOTHING };
   if ("needs" in server) return server;
-  const client = cluster === undefined ? { work: NOTHING } : clientWork(cluster, authority, facts, releaseNamespace);
+  const client =
+    cluster === undefined ? { work: NOTHING } : clientWork(cluster, authority, facts, releaseNamespace, wallMs);
   return "needs" in client ? client : { work: inOrder(server.work, client.work) };
 }
 
@@ -131,9 +141,14 @@ export function planPlacement(
 
 type Issue = { readonly work: Work } | { readonly needs: readonly (keyof QDeviceFacts)[] };
 
-function serverWork({ cert }: Authority, { qnetd, server }: Partial<QDeviceFacts>, namespace: string): Issue {
+function serverWork(
+  { cert }: Authority,
+  { qnetd, server }: Partial<QDeviceFacts>,
+  namespace: string,
+  wallMs: number,
+): Issue {
   if (qnetd === undefined) return { needs: ["qnetd"] };
-  if (qnetd.data["ca.crt"] === base64(cert) && qnetd.data["qnetd.p12"] !== undefined) return { work: NOTHING };
+  if (qnetd.data["ca.crt"] === base64(cert) && isUsable(qnetd.data["qnetd.p12"], wallMs)) return { work: NOTHING };
   if (server === undefined) return { needs: ["server"] };
   const data = { "ca.crt": base64(cert), "qnetd.p12": server.toString("base64") };
   return { work: writeKeys({ namespace, name: QNETD }, qnetd, data, MANAGERS.certificates) };
@@ -144,15 +159,22 @@ function clientWork(
   { cert }: Authority,
   { issued, client }: Partial<QDeviceFacts>,
   releaseNamespace: string,
+  wallMs: number,
 ): Issue {
   if (issued === undefined) return { needs: ["issued"] };
   const entries = qdeviceEntries(cluster.metadata.namespace ?? "", corosyncName(cluster));
-  if (issued.data[entries.authority] === base64(cert) && issued.data[entries.identity] !== undefined)
+  if (issued.data[entries.authority] === base64(cert) && isUsable(issued.data[entries.identity], wallMs))
     return { work: NOTHING };
   if (client === undefined) return { needs: ["client"] };
   const data = { [entries.authority]: base64(cert), [entries.identity]: client.toString("base64") };
   const where = { namespace: releaseNamespace, name: COROSYNC_KEYS };
   return { work: writeKeys(where, issued, data, MANAGERS.certificates) };
+}
+
+/** Whether a stored PKCS #12 file exists, and was not dated by a clock that was ahead. */
+function isUsable(entry: string | undefined, wallMs: number): boolean {
+  if (entry === undefined) return false;
+  return !beginsTooLate(notBeforeIn(Buffer.from(entry, "base64")) ?? LONG_AGO, wallMs);
 }
 
 /** The QDevice's CA from its Secret. Undefined if the certificate or key is missing, so that a new CA is created. */
@@ -172,7 +194,13 @@ async function identity(
   if (authority === undefined) throw new TypeError("no authority to sign with");
   const { privateKey, publicKey } = await webcrypto.subtle.generateKey(CURVE, true, ["sign", "verify"]);
   const subject = [{ CN: [commonName] }];
-  const { rawData } = await certify(authority, wallMs, { subject, publicKey, days: AUTHORITY_DAYS, uses: [use] });
+  const { rawData } = await certify(authority, wallMs, {
+    subject,
+    publicKey,
+    notBefore: LONG_AGO,
+    days: AUTHORITY_DAYS,
+    uses: [use],
+  });
   return pkcs12({ certificate: rawData, privateKey, nickname });
 }
 

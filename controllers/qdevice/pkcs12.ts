@@ -57,3 +57,16 @@ export async function pkcs12({ certificate, privateKey, nickname }: Packed): Pro
   });
   return Buffer.from(file.toSchema().toBER(false));
 }
+
+/** When the certificate in a file of `pkcs12` becomes valid. Undefined if the file cannot be read. */
+export function notBeforeIn(file: Uint8Array<ArrayBuffer>): Date | undefined {
+  const bytesOf = (info: pkijs.ContentInfo | undefined): ArrayBuffer => info?.content.getValue();
+  try {
+    const safe = pkijs.AuthenticatedSafe.fromBER(bytesOf(pkijs.PFX.fromBER(file).authSafe));
+    const { safeBags } = pkijs.SafeContents.fromBER(bytesOf(safe.safeContents[0]));
+    const bag = safeBags.find(({ bagId }) => bagId === CERT_BAG)?.bagValue as pkijs.CertBag;
+    return (bag.parsedValue as pkijs.Certificate).notBefore.value;
+  } catch {
+    return undefined;
+  }
+}

@@ -165,6 +165,13 @@ describe("the identity of an agent", { skip }, () => {
     );
     assert.ok(Date.parse(new X509Certificate(third.cert).validTo) > clock.wallMs());
 
+    clock.days = 300;
+    const [fourth] = await Promise.all([new Identity(options).current([]), signAll()]);
+    assert.ok(
+      Date.parse(new X509Certificate(fourth.cert).validFrom) <= clock.wallMs(),
+      "a certificate from a clock that was ahead is replaced",
+    );
+
     await client.mergePatch(
       CONFIG_MAPS,
       { namespace: "lab", name: "quorate-ca" },

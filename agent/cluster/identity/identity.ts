@@ -50,7 +50,7 @@ export class Identity {
 
   /**
    * Returns the node's TLS key and certificate. Requests new ones if there are none, two thirds of their lifetime have
-   * passed, or the cluster's CA has changed.
+   * passed, they are not valid yet, or the cluster's CA has changed.
    * @param addresses the node's own addresses, for the certificate. May be empty when there is a valid certificate.
    * @throws QuorateError NoAuthority, NotSigned (transient)
    */
@@ -86,6 +86,8 @@ export class Identity {
     if (
       held !== undefined &&
       held.authority === authority &&
+      // The signer dates certificates by the cluster's clock. By a slow host's clock, no new one would be valid either.
+      held.notBefore <= clock.wallMs() &&
       now < held.notBefore + (held.notAfter - held.notBefore) * RENEW_AT
     ) {
       return held.identity;

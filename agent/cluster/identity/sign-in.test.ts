@@ -10,8 +10,8 @@ test("a certificate counts as expiring in its last third, at most 30 days, and t
   const reasonAt = (days: number, life: number) =>
     certificateExpiry({ file: "agent.kubeconfig", beginsAtMs: 0, endsAtMs: life * DAY_MS }, days * DAY_MS).reason;
   assert.deepEqual(
-    [0, 334, 336, 365, 400].map((day) => reasonAt(day, 365)),
-    ["Valid", "Valid", "EndsSoon", "Ended", "Ended"],
+    [-1, 0, 334, 336, 365, 400].map((day) => reasonAt(day, 365)),
+    ["NotYetValid", "Valid", "Valid", "EndsSoon", "Ended", "Ended"],
   );
   assert.deepEqual(
     [0.5, 0.7, 1].map((day) => reasonAt(day, 1)),

@@ -7,7 +7,7 @@ const SOON_MS = 30 * DAY_MS;
 const LOG_EVERY_MS = DAY_MS;
 
 export interface SignIn {
-  readonly reason: "Valid" | "EndsSoon" | "Ended";
+  readonly reason: "Valid" | "NotYetValid" | "EndsSoon" | "Ended";
   readonly message: string;
 }
 
@@ -19,6 +19,11 @@ export function certificateExpiry({ file, beginsAtMs, endsAtMs }: ClientCertific
   const ends = rfc3339(endsAtMs);
   const which = `the client certificate that this host's agent signs in with (${file})`;
   const todo = "put a new certificate and its key in its place; the agent reads it again by itself";
+  if (wallMs < beginsAtMs)
+    return {
+      reason: "NotYetValid",
+      message: `${which} begins only at ${rfc3339(beginsAtMs)}; correct the clocks, and if they are right, ${todo}`,
+    };
   if (wallMs >= endsAtMs)
     return {
       reason: "Ended",
@@ -53,6 +58,6 @@ export class SignInWatch {
     this.#lastLogged = reason;
     this.#loggedAt = now;
     if (reason === "Ended") this.#log.error({ reason }, message);
-    else if (reason === "EndsSoon") this.#log.warn({ reason }, message);
+    else if (reason !== "Valid") this.#log.warn({ reason }, message);
   }
 }

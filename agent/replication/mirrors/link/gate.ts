@@ -115,7 +115,10 @@ export class Gate {
       await new Promise((resolve, reject) => socket.once("secureConnect", resolve).on("error", reject));
     } catch (error) {
       const { message } = (error instanceof AggregateError ? error.errors.at(-1) : error) as Error;
-      if (socket.authorizationError) throw untrusted(`${message}; give spec.trustRoots the peer's present authority`);
+      const first =
+        String(socket.authorizationError) === "CERT_NOT_YET_VALID" ? "correct both sites' clocks, then " : "";
+      if (socket.authorizationError)
+        throw untrusted(`${message}; ${first}give spec.trustRoots the peer's present authority`);
       throw new QuorateError("NetworkUnreachable", `ClusterPeer "${peer}" is not reached at ${address}: ${message}`);
     } finally {
       clearTimeout(timer);
