@@ -123,6 +123,7 @@ export { networksOf, whyNotAllowed } from "./rules/containers.ts";
 export { maxDataAgeOf } from "./rules/data-age.ts";
 export { type DecidedState, isDecided } from "./rules/decided-state.ts";
 export * from "./rules/destructive-requests.ts";
+export * from "./rules/disk-users.ts";
 export {
   type ExportedObject,
   exportObjects,

@@ -44,3 +44,23 @@ test("a mirrored guest that is restored under its name is held, because it may r
   assert.equal(holdOf(restored("web2", { annotations })), undefined);
   assert.equal(holdOf(restored("web1")), undefined);
 });
+
+test("a Restore fails if its Guest finds or adopts the disks of an earlier one", () => {
+  const phaseWith = (status, adopt) => {
+    const annotations = { "quorate.dev/restore": "u", "quorate.dev/adopt": adopt };
+    const guests = [{ metadata: { name: "web1", uid: "g", annotations }, spec: {}, status }];
+    const world = { namespace: "lab", guests, backups: [], wallMs: 0, isLost: () => false };
+    const restore = {
+      metadata: { uid: "u" },
+      spec: { backupName: "b" },
+      status: { guestName: "web1", definition: "{}" },
+    };
+    return JSON.stringify(planRestore(world, restore)).match(/"phase":"(\w+)"/)[1];
+  };
+  const waiting = (reason) => ({ conditions: [{ type: "Ready", status: "False", reason, message: "" }] });
+  assert.equal(phaseWith(waiting("NotAdopted")), "Failed");
+  assert.equal(phaseWith(waiting("PlaceUnclear"), "g@n2"), "Failed");
+  assert.equal(phaseWith({ nodeName: "n1", adoptedFrom: ["earlier"] }), "Failed");
+  assert.equal(phaseWith(waiting("PlaceUnclear")), "Running", "its disks may be lost");
+  assert.equal(phaseWith(waiting("NotAdopted"), "new/g"), "Running");
+});

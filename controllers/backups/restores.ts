@@ -3,12 +3,14 @@ import {
   type Backup,
   cloneSpec,
   DRILL_LABEL,
+  decidedOf,
   findCondition,
   GUESTS,
   type Guest,
   type GuestContainer,
   hadDisks,
   hardwareOfCopy,
+  inPlaceCommands,
   MANAGERS,
   MIRROR_ANNOTATION,
   notesOf,
@@ -17,6 +19,8 @@ import {
   type Restore,
   reachesStore,
   stableUid,
+  usersOfDisk,
+  whyDisksAreInTheWay,
   withoutReferences,
   withoutSources,
 } from "../../crds/index.ts";
@@ -37,7 +41,7 @@ export function planRestore(world: World, restore: Restore): Work[] {
     toPhase(world, RESTORES, restore, phase, { reason, message }, { nodeName, ...(guestName && { guestName }) });
   const guest = world.guests.find((each) => each.metadata.name === guestName);
   if (guest !== undefined && guest.metadata.annotations?.[RESTORE_ANNOTATION] === metadata.uid)
-    return [...keepHardware(restore, guest), ...follow(world, guest, to)];
+    return [...keepHardware(restore, guest), ...follow(world, restore, guest, to)];
   if (status.phase === "Running" && !spec.inPlace)
     return to("Failed", "UnknownGuest", `Guest "${guestName}" was deleted`);
   if (status.phase === "Running") return followInPlace(world, restore, guest, to);
@@ -66,6 +70,8 @@ export function planRestore(world: World, restore: Restore): Work[] {
   }
   if (guest !== undefined)
     return to("Failed", "NameTaken", `Guest "${guestName}" exists; restore --in-place, or --as another name`);
+  const obstacle = whyDisksAreInTheWay(guestName ?? "", spec.backupName, world);
+  if (obstacle !== undefined) return to("Failed", "NameTaken", obstacle);
   if (isLate)
     return to(
       "Failed",
@@ -131,7 +137,19 @@ function mark({ metadata }: Restore): Work[] {
     : [patch(RESTORES, metadata, change, MANAGERS.backups)];
 }
 
-function follow(world: World, guest: Guest, to: PhaseTransition): Work[] {
+/** Why the Restore's Guest will not get the backup's data: it has found the disks of an earlier guest of its name. */
+function whyOtherDisks({ namespace }: World, { spec: { backupName } }: Restore, guest: Guest): string | undefined {
+  const { name } = guest.metadata;
+  const decided = decidedOf(guest);
+  if (decided === "Adopt" || guest.status?.adoptedFrom?.length)
+    return `Guest "${name}" has adopted the disks of an earlier guest, and has no data of the backup. To overwrite them, restore with --in-place`;
+  if (decided !== undefined || findCondition(guest, "Ready")?.reason !== "NotAdopted") return undefined;
+  return `a host still has the disks of an earlier guest "${name}". To overwrite them: ${inPlaceCommands(name, backupName, namespace)}. To keep them, delete Guest "${name}", and restore with --as and another name`;
+}
+
+function follow(world: World, restore: Restore, guest: Guest, to: PhaseTransition): Work[] {
+  const obstacle = whyOtherDisks(world, restore, guest);
+  if (obstacle !== undefined) return to("Failed", "NameTaken", obstacle);
   const { name } = guest.metadata;
   const { nodeName, source } = guest.status ?? {};
   const { state, reason = "Downloading", message = "its disks are downloaded" } = source ?? {};
@@ -176,7 +194,8 @@ function newGuest(world: World, restore: Restore, backup: Backup, node: string |
   // Reuse the backed-up guest's vmid if it is free: MAC addresses and cloud-init's instance ID derive from it.
   const vmid = was.status?.vmid;
   const isFree =
-    !world.guests.some((each) => [each.spec.vmid, each.status?.vmid].includes(vmid)) &&
+    vmid !== undefined &&
+    usersOfDisk({ vmid }, world).length === 0 &&
     !world.inventories.some(({ status }) => status?.disks?.some((disk) => disk.vmid === vmid));
   const spec = {
     ...rest,
@@ -191,7 +210,7 @@ function newGuest(world: World, restore: Restore, backup: Backup, node: string |
     // Omit `template.overrides`. They are already merged into the spec, and merging them again would undo these edits.
     ...(template?.takenSpec && { template: { name: template.name, takenSpec: template.takenSpec } }),
     ...(runStrategy !== undefined && { runStrategy: runStrategy === "Always" ? ("Halted" as const) : runStrategy }),
-    ...(isSame && isFree && vmid !== undefined && { vmid }),
+    ...(isSame && isFree && { vmid }),
     ...(node !== undefined && { initialNodeName: node }),
   };
   const mirror = isSame ? mirrorIdOf(world, restore, was) : undefined;

@@ -3,17 +3,22 @@ import {
   BACKUP_STORES,
   BACKUPS,
   type Backup,
+  CLUSTER_NODES,
+  DISK_INVENTORIES,
   findCondition,
   hasEnded,
   REFRESH_ANNOTATION,
   RESTORES,
   type Restore,
   VERIFY_ANNOTATION,
+  whyDisksAreInTheWay,
 } from "../../crds/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
 import { type ResourceType, rfc3339 } from "../../lib/kube/index.ts";
 import { type AttachFlags, addAttachFlags, attachBackup } from "../attach/index.ts";
+import { readDiskUsers } from "../disks/index.ts";
 import { ageOf, bytes, progressText } from "../shared/age.ts";
+import { listIfServed } from "../shared/cluster-view.ts";
 import { clock, type Format, formatOption, print, printProblem, show, withConnection } from "../shared/command-line.ts";
 import { type Connection, objectName } from "../shared/connection.ts";
 import { datedName } from "../shared/dated-name.ts";
@@ -218,6 +223,7 @@ async function restore(at: Connection, backupName: string, flags: RestoreFlags):
   const backup = await requireComplete(at, backupName);
   if (flags.attachTo !== undefined) return print(`${await attachBackup(at, backup, flags)}\n`);
   const guestName = flags.as ?? backup.spec.guestName;
+  if (!flags.inPlace) await requireNoDisksOf(guestName, backupName, at);
   const spec = {
     backupName,
     inPlace: flags.inPlace === true,
@@ -228,6 +234,20 @@ async function restore(at: Connection, backupName: string, flags: RestoreFlags):
   const metadata = { namespace: at.namespace, name: await datedName(at, RESTORES, `${guestName}-`, clock.wallMs()) };
   await at.client.create(RESTORES, { metadata, spec }, AS_PLUGIN);
   await follow(at, RESTORES, metadata.name, flags);
+}
+
+/** The controller repeats this check, so a user who may not read one of the kinds is not refused here. */
+async function requireNoDisksOf(name: string, backupName: string, { client, namespace }: Connection): Promise<void> {
+  const [users, backups, inventories, nodes] = await Promise.all([
+    readDiskUsers(client, namespace),
+    listIfServed(client, BACKUPS, namespace),
+    listIfServed(client, DISK_INVENTORIES, namespace),
+    listIfServed(client, CLUSTER_NODES, namespace),
+  ]);
+  const ready = nodes.filter((node) => findCondition(node, "AgentReady")?.status === "True");
+  const alive = ready.map(({ metadata }) => metadata.name);
+  const obstacle = whyDisksAreInTheWay(name, backupName, { ...users, namespace, backups, inventories, alive });
+  if (obstacle !== undefined) throw new QuorateError("NameTaken", obstacle);
 }
 
 async function requireComplete({ client, namespace }: Connection, name: string): Promise<Backup> {

@@ -1,5 +1,5 @@
 import { type Command, InvalidArgumentError } from "commander";
-import { DISK_INVENTORIES, GUESTS } from "../../crds/index.ts";
+import { DISK_INVENTORIES } from "../../crds/index.ts";
 import { type Format, formatOption, show, withConnection } from "../shared/command-line.ts";
 import { objectName } from "../shared/connection.ts";
 import { notFound, usageError } from "../shared/failures.ts";
@@ -7,6 +7,7 @@ import { examples } from "../shared/help.ts";
 import { addWaitFlags, type WaitFlags, waiterOf } from "../shared/waiting.ts";
 import { listDisks, showDisks } from "./list.ts";
 import { removeGuest, removeUnowned } from "./remove.ts";
+import { readDiskUsers } from "./users.ts";
 
 interface RemoveFlags extends WaitFlags {
   readonly vmid?: number;
@@ -19,19 +20,22 @@ export function addDisks(top: Command): void {
     .command("disks")
     .description("list the disks, copies and recovery points on the nodes")
     .addHelpText("after", examples("disks --unowned"))
-    .argument("[guest]", "only those of this Guest", objectName)
-    .option("--unowned", "only those that no Guest owns", false)
+    .argument("[guest]", "only those of this guest", objectName)
+    .option("--unowned", "only those that no Guest or GuestMirror owns", false)
     .addOption(formatOption())
     .action(
       withConnection(async ({ client, namespace }, name: string | undefined, flags: Format & { unowned: boolean }) => {
         if (name !== undefined && flags.unowned) throw usageError("give a guest or --unowned, not both");
-        const [inventories, guests] = await Promise.all([
+        const [inventories, users] = await Promise.all([
           client.list(DISK_INVENTORIES, { namespace }),
-          client.list(GUESTS, { namespace }),
+          readDiskUsers(client, namespace),
         ]);
-        if (name !== undefined && !guests.items.some(({ metadata }) => metadata.name === name))
+        if (
+          name !== undefined &&
+          ![...users.guests, ...users.guestMirrors].some(({ metadata }) => metadata.name === name)
+        )
           throw notFound("Guest", "guests", name, namespace);
-        const all = listDisks(inventories.items, guests.items);
+        const all = listDisks(inventories.items, users);
         const disks = name === undefined && !flags.unowned ? all : all.filter(({ guestName }) => guestName === name);
         show(flags, { disks }, (nowMs, style) => showDisks(disks, nowMs, style));
       }),

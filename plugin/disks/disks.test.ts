@@ -5,6 +5,7 @@ import {
   CLUSTER_NODES,
   CLUSTERS,
   DISK_INVENTORIES,
+  GUEST_MIRRORS,
   GUESTS,
   HA_RESOURCES,
   REPLICATION_JOBS,
@@ -63,6 +64,7 @@ async function lab(state = "Stopped", ofOthers: object[] = []) {
     uid,
     said,
     all,
+    put,
     removal: (confirm?: string) => ({
       client,
       namespace,
@@ -78,7 +80,7 @@ async function lab(state = "Stopped", ofOthers: object[] = []) {
 
 test("a disk belongs to the Guest with its vmid and its uid", async () => {
   const { all } = await lab();
-  const disks = listDisks(await all(DISK_INVENTORIES), await all(GUESTS));
+  const disks = listDisks(await all(DISK_INVENTORIES), { guests: await all(GUESTS), guestMirrors: [] });
   assert.deepEqual(
     disks.map(({ vmid, nodeName, guestName }) => `${vmid} ${nodeName} ${guestName}`),
     ["100 n1 web1", "100 n2 undefined", "100 n3 web1", "101 n1 undefined"],
@@ -95,6 +97,24 @@ test("nothing is removed without the name, of a running guest, or of a vmid that
   await assert.rejects(removeGuest("web1", running.removal("web1")), { reason: "NotStopped" });
   for (const { all, removals } of [stopped, running])
     assert.deepEqual([(await all(GUESTS)).length, await removals()], [1, [[], [], []]]);
+});
+
+test("the copies of a mirror have their guest's name, and stay unless this site is the settled primary", async () => {
+  const copy = { vmid: 102, volume: "root", storageName: "tank", role: "Copy", uid: "id" };
+  for (const status of [{ role: "Standby", vmid: 102 }, { role: "Primary", phase: "Promoting", vmid: 102 }, {}]) {
+    const { all, put, removal } = await lab("Stopped", [copy]);
+    const guestMirrors = [await put(GUEST_MIRRORS, "db", { id: "id" }, status)];
+    assert.equal(listDisks(await all(DISK_INVENTORIES), { guests: [], guestMirrors }).at(-1)?.guestName, "db");
+    await assert.rejects(removeUnowned(102, removal("102")), { reason: "NotOurs", message: /GuestMirror "db"/ });
+  }
+  for (const [role, phase, reason] of [
+    ["Standby", "Following", "NotOurs"],
+    ["Primary", "Active", "Usage"],
+  ]) {
+    const { put, removal } = await lab();
+    await put(GUEST_MIRRORS, "web1", { id: "id" }, { role, phase, vmid: 100 });
+    await assert.rejects(removeGuest("web1", removal()), { reason });
+  }
 });
 
 test("a removal deletes the guest's objects, asks all nodes, and stays in force only for one that is unreachable", async () => {

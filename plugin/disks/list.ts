@@ -2,10 +2,14 @@ import {
   awaitsImport,
   type DiskInventory,
   type DiskReport,
+  type DiskUser,
+  type DiskUsers,
   type Guest,
+  isDiskOfMirror,
   type LeftoverDisk,
   syncInForce,
   uidsOf,
+  usersOfDisk,
   volumesOf,
 } from "../../crds/index.ts";
 import { ageOf, until } from "../shared/age.ts";
@@ -14,7 +18,7 @@ import { table } from "../shared/table.ts";
 
 export interface ListedDisk extends DiskReport {
   readonly nodeName: string;
-  /** The Guest that owns the disk; absent if there is none. */
+  /** The guest that owns the disk, by its Guest or its GuestMirror; absent if there is none. */
   readonly guestName?: string;
   /** The node has been asked to destroy the disk. */
   readonly removing?: true;
@@ -28,20 +32,24 @@ export function isSameDisk(a: DiskReport | LeftoverDisk, b: DiskReport): boolean
   return a.vmid === b.vmid && a.volume === b.volume && a.storageName === b.storageName;
 }
 
-export function listDisks(inventories: readonly DiskInventory[], guests: readonly Guest[]): ListedDisk[] {
-  const byVmid = Map.groupBy(guests, ({ status }) => status?.vmid);
+export function listDisks(inventories: readonly DiskInventory[], users: DiskUsers): ListedDisk[] {
   const disks = inventories.flatMap(({ metadata, spec, status }) =>
     (status?.disks ?? []).map((disk): ListedDisk => {
-      const owner = byVmid.get(disk.vmid)?.find((guest) => owns(guest, disk));
+      const owner = usersOfDisk(disk, users).find((user) => isOwner(user, disk));
       const isDoomed = spec.remove?.some(({ vmid, uid }) => vmid === disk.vmid && uid === disk.uid) === true;
-      const whose = owner === undefined ? isDoomed && { removing: true as const } : { guestName: owner.metadata.name };
+      const whose =
+        owner === undefined ? isDoomed && { removing: true as const } : { guestName: owner.object.metadata.name };
       const leftover = disk.role !== "Branch" && status?.leftovers?.find((each) => isSameDisk(each, disk));
-      const record = syncInForce(owner);
+      const record = syncInForce(owner?.kind === "Guest" ? owner.object : undefined);
       const inSync = record?.state === "InSync" && record.id === disk.syncId;
       return { nodeName: metadata.name, ...disk, ...whose, ...(inSync && { inSync }), ...(leftover && { leftover }) };
     }),
   );
   return disks.sort((a, b) => a.vmid - b.vmid || a.volume.localeCompare(b.volume));
+}
+
+function isOwner({ kind, object }: DiskUser, disk: DiskReport): boolean {
+  return kind === "Guest" ? object.status?.vmid === disk.vmid && owns(object, disk) : isDiskOfMirror(disk, object);
 }
 
 /**

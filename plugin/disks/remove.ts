@@ -41,6 +41,7 @@ import { usageError } from "../shared/failures.ts";
 import { AS_PLUGIN } from "../shared/field-manager.ts";
 import { type Waiter, waitFor } from "../shared/waiting.ts";
 import { listDisks } from "./list.ts";
+import { readDiskUsers, requireUnused } from "./users.ts";
 
 export interface Removal extends Waiter {
   readonly client: KubeApi;
@@ -54,7 +55,7 @@ export interface Removal extends Waiter {
  */
 export async function removeGuest(name: string, removal: Removal): Promise<void> {
   const { client, namespace, printer } = removal;
-  const { items: guests } = await client.list(GUESTS, { namespace });
+  const { guests, guestMirrors } = await readDiskUsers(client, namespace);
   const guest = guests.find(({ metadata }) => metadata.name === name);
   if (guest === undefined) {
     const message = `namespace "${namespace}" has no Guest "${name}". If it was deleted, find its vmid with "kubectl quorate disks --unowned -n ${namespace}", and remove that with --vmid`;
@@ -70,9 +71,9 @@ export async function removeGuest(name: string, removal: Removal): Promise<void>
       `${name} is running or starting; first: kubectl quorate stop ${name} -n ${namespace}`,
     );
   const others = guests.filter((other) => other !== guest);
-  requireUnused(vmid, others);
   const { items: inventories } = await client.list(DISK_INVENTORIES, { namespace });
-  const listed = listDisks(inventories, [guest]).filter((disk) => disk.vmid === vmid);
+  const listed = listDisks(inventories, { guests: [guest], guestMirrors: [] }).filter((disk) => disk.vmid === vmid);
+  if (vmid !== undefined) requireUnused(vmid, listed, { guests: others, guestMirrors });
   // Disks are destroyed by vmid and Guest uid, so two with the same vmid and no recorded uid can only go together. Find
   // the nodes where such a disk is not this guest's; there, all disks without a uid are kept.
   const mixed = new Set(listed.flatMap(({ uid, guestName, nodeName }) => (uid || guestName ? [] : nodeName)));
@@ -163,9 +164,10 @@ async function deleteFound(
  */
 export async function removeUnowned(vmid: number, removal: Removal): Promise<void> {
   const { client, namespace } = removal;
-  requireUnused(vmid, (await client.list(GUESTS, { namespace })).items);
+  const users = await readDiskUsers(client, namespace);
   const { items: inventories } = await client.list(DISK_INVENTORIES, { namespace });
-  const disks = listDisks(inventories, []).filter((disk) => disk.vmid === vmid);
+  const disks = listDisks(inventories, users).filter((disk) => disk.vmid === vmid);
+  requireUnused(vmid, disks, users);
   if (disks.length === 0)
     throw new QuorateError(
       "NothingSelected",
@@ -174,15 +176,6 @@ export async function removeUnowned(vmid: number, removal: Removal): Promise<voi
   requireConfirmed(String(vmid), disks, removal);
   const uidsOn = (node: string) => disks.filter((disk) => disk.uid || disk.nodeName === node).map(({ uid }) => uid);
   await destroy(vmid, uidsOn, removal);
-}
-
-function requireUnused(vmid: number | undefined, guests: readonly Guest[]): void {
-  const user = guests.find(({ spec, status }) => (status?.vmid ?? spec.vmid) === vmid);
-  if (vmid !== undefined && user !== undefined)
-    throw new QuorateError(
-      "NotOurs",
-      `Guest "${user.metadata.name}" has vmid ${vmid}, so no disk with it is removed; remove or delete that guest first`,
-    );
 }
 
 function requireConfirmed(

@@ -12,7 +12,7 @@ import {
   volumesOf,
 } from "../../crds/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
-import { listDisks, showDisks } from "../disks/index.ts";
+import { listDisks, readDiskUsers, showDisks } from "../disks/index.ts";
 import { findCluster } from "../shared/cluster-view.ts";
 import type { Connection } from "../shared/connection.ts";
 import { editSpec } from "../shared/edit-spec.ts";
@@ -67,11 +67,11 @@ export async function moveDisks(at: Connection, order: Order, waiter: Waiter, on
  * copies of those disks, and recovery points.
  */
 async function showRemains({ client, namespace }: Connection, { from, guest }: Order, { printer, clock }: Waiter) {
-  const [inventories, guests] = await Promise.all([
+  const [inventories, users] = await Promise.all([
     client.list(DISK_INVENTORIES, { namespace }),
-    client.list(GUESTS, { namespace }),
+    readDiskUsers(client, namespace),
   ]);
-  const disks = listDisks(inventories.items, guests.items).filter(
+  const disks = listDisks(inventories.items, users).filter(
     (disk) => disk.storageName === from && disk.role !== "Missing" && (guest ?? disk.guestName) === disk.guestName,
   );
   if (disks.length === 0) return;

@@ -8,7 +8,7 @@ import { removeDisk } from "./remove.ts";
 const namespace = "lab";
 
 /** web1 runs on n2, with a job to n1. All three nodes have `root`, and the removed volume `data`. */
-async function play(choice, { refusing = "", away = "", renewed = undefined, role = "Copy", shown = "reason" } = {}) {
+async function play(choice, { refusing = "", away = "", renewed = undefined, role = "Copy" } = {}) {
   const client = new MemoryApi(new ManualClock()).client();
   const setStatus = (type, name, status) =>
     client.mergePatch(type, { namespace, name }, { status }, { subresource: "status" });
@@ -38,13 +38,14 @@ async function play(choice, { refusing = "", away = "", renewed = undefined, rol
       }
       const refused = { leftovers: disks.map((disk) => ({ ...disk, id: "next", message: "it is attached" })) };
       const left = { disks: disks.filter(({ volume }) => !renewed && !spec.removeLeftovers.includes(volume)) };
+      if (role === "Own") left.disks.push({ ...disks[0], role: "Branch" });
       await setStatus(DISK_INVENTORIES, metadata.name, metadata.name === refusing ? refused : left);
     }
   };
   const lines = [];
   const printer = { line: (line) => lines.push(line), clear() {} };
   const place = { client, namespace, printer, timeout: 0, clock: { elapsedMs: () => 0, sleep: answer } };
-  await removeDisk({ guestName: "web1", confirm: "web1", ...choice }, place).catch((error) => lines.push(error[shown]));
+  await removeDisk({ guestName: "web1", confirm: "web1", ...choice }, place).catch((error) => lines.push(error.reason));
   return lines;
 }
 
@@ -55,10 +56,8 @@ test("a disk in use, an unknown one, and an unconfirmed request are refused", as
   assert.deepEqual(await play({ volume: "other" }), ["NothingSelected"]);
 });
 
-test("the confirmation warns of unreplicated writes on a disk that the guest ran on", async () => {
-  const prompt = async (role) => (await play({ node: "n3", confirm: undefined }, { role, shown: "message" })).join();
-  assert.match(await prompt("Own"), /web1 ran on n3/);
-  assert.doesNotMatch(await prompt("Copy"), /ran on/);
+test("a disk that the agent keeps as a recovery point is not reported as destroyed", async () => {
+  assert.match((await play({ node: "n3" }, { role: "Own" })).join(), /^n3: volume "root" has become a recovery point/);
 });
 
 test("--node alone spares removed volumes", async () => {

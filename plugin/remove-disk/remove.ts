@@ -42,18 +42,15 @@ export async function removeDisk(choice: DiskChoice, place: Place): Promise<void
   const disks = await chosenDisks(guest, choice, place);
   if (choice.confirm !== name) {
     const list = disks.map(({ volume, nodeName }) => `${volume} on ${nodeName}`).join(", ");
-    const own = disks.find(({ role, nodeName }) => role === "Own" && nodeName !== guest.status?.nodeName);
-    const warning = own
-      ? ` ${name} ran on ${own.nodeName}; after a failover, its last writes may exist only there.`
-      : "";
-    throw usageError(
-      `this permanently destroys ${list}, with all snapshots there.${warning} Confirm with --confirm ${name}`,
-    );
+    throw usageError(`this permanently destroys ${list}, with all snapshots there. Confirm with --confirm ${name}`);
   }
   const kept = new Set<string>();
   for (const disk of disks) {
-    const { obstacle } = await destroy(disk, place);
-    printer.line(`${disk.nodeName}: volume "${disk.volume}" ${obstacle ? `stays: ${obstacle}` : "is destroyed"}`);
+    const { obstacle, isRetired } = await destroy(disk, place);
+    const done = isRetired
+      ? `has become a recovery point, because it may hold the last writes before a failover; to inspect or discard it: kubectl quorate recovery-points -n ${namespace}`
+      : "is destroyed";
+    printer.line(`${disk.nodeName}: volume "${disk.volume}" ${obstacle ? `stays: ${obstacle}` : done}`);
     if (obstacle) kept.add(disk.nodeName);
     if (kept.has(guest.status?.nodeName ?? "")) break;
   }
@@ -67,7 +64,7 @@ async function chosenDisks(guest: Guest, choice: DiskChoice, { client, namespace
   const { items: inventories } = await client.list(DISK_INVENTORIES, { namespace });
   const { items: jobs } = await client.list(REPLICATION_JOBS, { namespace });
   const isAway = ({ nodeName }: ListedDisk) => Number(nodeName !== guest.status?.nodeName);
-  const disks = listDisks(inventories, [guest])
+  const disks = listDisks(inventories, { guests: [guest], guestMirrors: [] })
     .filter((disk) => disk.guestName === guestName && disk.role !== "Branch" && disk.role !== "Missing")
     .filter(({ nodeName }) => nodeName === (node ?? nodeName))
     // The node may have the only disk of a removed volume, so that must be named.
@@ -89,7 +86,13 @@ async function chosenDisks(guest: Guest, choice: DiskChoice, { client, namespace
   );
 }
 
-async function destroy(disk: ListedDisk, place: Place): Promise<{ obstacle?: string }> {
+interface Outcome {
+  readonly obstacle?: string;
+  /** The agent has turned the disk into a recovery point. */
+  readonly isRetired?: boolean;
+}
+
+async function destroy(disk: ListedDisk, place: Place): Promise<Outcome> {
   const { client, clock, namespace } = place;
   const key = { namespace, name: disk.nodeName };
   if (findCondition(await client.get(CLUSTER_NODES, key), "AgentReady")?.status !== "True")
@@ -97,14 +100,16 @@ async function destroy(disk: ListedDisk, place: Place): Promise<{ obstacle?: str
   const goal = { what: `${disk.nodeName} to destroy volume "${disk.volume}"`, advice: "Its agent may still do so" };
   const listedByMs = clock.elapsedMs() + LISTED_WITHIN_MS;
   let id: string | undefined;
-  return waitFor<{ obstacle?: string }>(place, goal, async () => {
+  return waitFor<Outcome>(place, goal, async () => {
     const { metadata, spec, status } = (await client.get(DISK_INVENTORIES, key)) ?? {};
     if (status === undefined) return undefined;
     const { disks = [], leftovers = [] } = status;
     const now = disks.find((each) => isSameDisk(each, disk) && each.role !== "Branch");
     const leftover = leftovers.find((each) => isSameDisk(each, disk));
     const changed = "it or its Guest has changed meanwhile";
-    if (now === undefined) return id === undefined ? { obstacle: changed } : {};
+    // An agent accepts no request for a volume with recovery points, so one that it has now is the result.
+    const isRetired = disks.some((each) => isSameDisk(each, disk));
+    if (now === undefined) return id === undefined ? { obstacle: changed } : { isRetired };
     if (id !== undefined && leftover?.id === id) return undefined;
     if (id !== undefined && leftover?.message !== undefined) return { obstacle: leftover.message };
     // The last replication run of a removed volume changes its ID, so repeat the request for data of the same run.

@@ -85,6 +85,19 @@ if (LONG)
     assert.deepEqual([held, listed], ["0+0 1+0 1+0", "node2"]);
   });
 
+if (LONG)
+  test("a request turns the disk that a failover left into a recovery point", async () => {
+    const power = (on) => ({ op: "node.power", node: "node1", on });
+    const jobs = { node2: { interval: 10 } };
+    const steps = {
+      15: power(false),
+      50: op("job.delete", { target: "node2", keep: true }),
+      55: power(true),
+      75: remove,
+    };
+    assert.equal((await play(steps, 80, { jobs })).held, "0+1 1+0 0+0");
+  });
+
 test("an old request spares the next copy with the same name", async () => {
   const steps = { ...thereAndBack, 40: remove, 45: move("node3"), 55: move("node1") };
   assert.equal((await play(steps, 70)).held, "1+0 1+0 1+0");

@@ -4,10 +4,12 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { GUESTS, RESTORES } from "../../crds/index.ts";
 import { LONG } from "../../lib/testing/long.ts";
+import { remove } from "../administration.ts";
 import { parseScenario } from "../scenario.ts";
 import { untilViolation } from "../testing/runs.ts";
-import { simulate } from "../world.ts";
+import { simulate, World } from "../world.ts";
 import { STATUS_DEFECTS } from "./defects.ts";
 
 const service = "m101";
@@ -191,6 +193,16 @@ for (const [name, history] of Object.entries(HISTORIES)) {
     assert.equal(violations(events)[0]?.kind, history.by);
   });
 }
+
+test("a restore fails without a new Guest while a host has the disks of the deleted one", async () => {
+  const steps = { 8: op("backup.take"), 16: want("stopped"), 24: op("backup.restore", { as: service }) };
+  const world = await World.make(scenarioOf({ steps, end: 28 }));
+  world.time.at(20_000, () => remove(world, GUESTS, service));
+  await world.run();
+  const [{ status }] = world.api.all(RESTORES);
+  assert.deepEqual([status.phase, world.api.all(GUESTS)], ["Failed", []]);
+  assert.match(status.conditions[0].message, /node1 still has the disks.*adopt m101.*--in-place.*--as/);
+});
 
 test("a restore warns if no copy has received its data", async () => {
   const warns = async (more) => {

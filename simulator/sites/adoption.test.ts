@@ -6,6 +6,7 @@ import {
   CLUSTER_NODES,
   CLUSTER_PEERS,
   CLUSTERS,
+  DISK_INVENTORIES,
   findCondition,
   GUEST_MIRRORS,
   GUESTS,
@@ -182,4 +183,24 @@ describe("after the loss of all objects", () => {
     await sites.until("the start", () => sites.runsAt === "a");
     assert.deepEqual([sites.starts.at(-1).node, sites.violations], ["a2", []]);
   });
+});
+
+it("an agent destroys the disks of a primary's deleted Guest, and a standby's copy only without its GuestMirror", async () => {
+  using sites = await TwoSites.mirrored();
+  const { a, b } = sites;
+  const held = (site) => site.api.all(DISK_INVENTORIES)[0].status.disks.length;
+  await request(sites, "Stopped");
+  await sites.until("the stop", () => sites.runsAt === "" && held(b) > 0);
+  await a.admin.delete(GUESTS, key(GUEST));
+  for (const { api, admin } of [a, b]) {
+    const [{ metadata, status }] = api.all(DISK_INVENTORIES);
+    const [{ vmid, uid }] = status.disks;
+    await admin.mergePatch(DISK_INVENTORIES, metadata, { spec: { remove: [{ vmid, uid }] } }, BY_HAND);
+  }
+  await sites.until("the removal at the primary", () => held(a) === 0);
+  await sites.run(10);
+  assert.equal(held(b), 2);
+  a.powerOff();
+  await b.admin.delete(GUEST_MIRRORS, key(GUEST));
+  await sites.until("the removal at the standby", () => held(b) === 0);
 });

@@ -1,5 +1,11 @@
 /** Destroys the guest data that an administrator has listed in `DiskInventory.spec.remove`. */
-import { DISK_INVENTORIES, type DiskRemoval, type DiskReport } from "../../../crds/index.ts";
+import {
+  DISK_INVENTORIES,
+  type DiskRemoval,
+  type DiskReport,
+  GUEST_MIRRORS,
+  usersOfDisk,
+} from "../../../crds/index.ts";
 import type { NodeCaches } from "../../caches.ts";
 import type { NodeContext } from "../../context.ts";
 import type { RequestGuard } from "../../ha/ledger/index.ts";
@@ -14,7 +20,7 @@ interface RemovalParts extends Pick<NodeContext, "client" | "log" | "namespace" 
 }
 
 /**
- * Destroys the disks that match the vmid and uid of each entry in `DiskInventory.spec.remove`, unless a Guest or a
+ * Destroys the disks that match the vmid and uid of each entry in `DiskInventory.spec.remove`, unless an object or a
  * process uses that vmid.
  * @param fulfilled completed entries, which are skipped until a matching disk appears or the DiskInventory is reread
  */
@@ -29,8 +35,7 @@ export async function removeDisks(
     const { vmid, uid } = request;
     const doomed = disks.filter((disk) => disk.vmid === vmid && disk.uid === uid && disk.role !== "Missing");
     if (!caches.readable || (doomed.length === 0 && fulfilled.has(request))) continue;
-    if (caches.guests().some(({ spec, status }) => (status?.vmid ?? spec.vmid) === vmid) || (await isInUse(vmid)))
-      continue;
+    if ((await hasUser(request, doomed, parts)) || (await isInUse(vmid))) continue;
     if (!(await isConfirmed(request, parts))) continue;
     for (const storageName of new Set(doomed.map((disk) => disk.storageName))) {
       const driver = storages.of(storageName);
@@ -45,6 +50,12 @@ export async function removeDisks(
     fulfilled.add(request);
     if (doomed.length > 0) log.warn({ vmid, uid }, "the disks of a removed guest are destroyed");
   }
+}
+
+async function hasUser(request: DiskRemoval, disks: readonly DiskReport[], parts: RemovalParts): Promise<boolean> {
+  const { caches, client, namespace } = parts;
+  const { items: guestMirrors } = await client.list(GUEST_MIRRORS, { namespace });
+  return [request, ...disks].some((disk) => usersOfDisk(disk, { guests: caches.guests(), guestMirrors }).length > 0);
 }
 
 async function isConfirmed({ vmid, uid }: DiskRemoval, parts: RemovalParts): Promise<boolean> {

@@ -121,9 +121,14 @@ export class Leftovers {
   async #destroy(leftover: Leftover): Promise<void> {
     const key = fingerprintOf(leftover);
     try {
-      await this.#change(leftover, (driver) => driver.destroy?.(leftover.state.id));
+      // An orderly move turns the disks that it leaves into copies, so only a failover leaves the guest's own.
+      if (leftover.disk.role === "Own" && leftover.shown.cause === "NoJob")
+        await this.#retire(leftover, "DiskRemoved", "it may hold the last writes before a failover");
+      else {
+        await this.#change(leftover, (driver) => driver.destroy?.(leftover.state.id));
+        this.#announce(leftover, "DiskRemoved", "is destroyed, as requested");
+      }
       this.#found.delete(key);
-      this.#announce(leftover, "DiskRemoved", "is destroyed, as requested");
     } catch (error) {
       const shown = { ...leftover.shown, id: this.#newId(key), message: classify(error).message.slice(0, 1024) };
       this.#found.set(key, { ...leftover, shown });
@@ -135,13 +140,18 @@ export class Leftovers {
 
   async #expire(leftover: Leftover): Promise<void> {
     const { clock } = this.#parts;
-    const { guest, disk, state, shown, since } = leftover;
+    const { guest, disk, shown, since } = leftover;
     const isDue = expiryTimeMs(clock) >= Date.parse(shown.expiryTime ?? "");
     if (!isDue || clock.elapsedMs() - since.elapsedMs < DAY_MS) return;
     if (!(await isHeldElsewhere(this.#parts, guest, disk.volume, rankOf(disk)))) return;
-    await this.#change(leftover, (driver) => driver.recoveryPoints?.retire(state.id, clock.wallMs()));
-    this.#parts.onRecoveryPoint();
-    this.#announce(leftover, "CopyExpired", "has become a recovery point, because no job updates it");
+    await this.#retire(leftover, "CopyExpired", "no job updates it");
+  }
+
+  async #retire(leftover: Leftover, reason: string, cause: string): Promise<void> {
+    const { clock, onRecoveryPoint } = this.#parts;
+    await this.#change(leftover, (driver) => driver.recoveryPoints?.retire(leftover.state.id, clock.wallMs()));
+    onRecoveryPoint();
+    this.#announce(leftover, reason, `has become a recovery point, because ${cause}`);
   }
 
   /** Applies `change` under the guest's lock, if all checks pass. @throws QuorateError Locked, NotSupported */
