@@ -178,7 +178,7 @@ export function guestParts(wiring: Wiring): GuestParts {
 
 type DriverParts = ReturnType<typeof driverParts>;
 
-function driverParts({ context, options, substitutes }: Wiring) {
+function driverParts({ context, options, substitutes, host: { shutdown } }: Wiring) {
   const { host, namespace, caches, storages } = context;
   const machineEvents = new EventEmitter();
   const machines = new MachineSupport({ host, accelerator: options.accelerator });
@@ -196,7 +196,7 @@ function driverParts({ context, options, substitutes }: Wiring) {
     drivers: substitutes.guestDrivers,
   });
   const guestRecords = new GuestRecords(host, namespace);
-  const stops = new GuestStops(context, drivers);
+  const stops = new GuestStops(context, drivers, () => shutdown.requested);
   return { machineEvents, machines, stops, media, guestRecords, drivers, images, syncCopies: new SyncCopies(context) };
 }
 
@@ -214,7 +214,7 @@ function startsWithoutReport(name: string, caches: NodeCaches): boolean {
 type ObserverParts = ReturnType<typeof observerParts>;
 
 /** Builds the parts that observe the host's guests and disks. */
-function observerParts(wiring: Wiring, { drivers, machineEvents, guestRecords, syncCopies }: DriverParts) {
+function observerParts(wiring: Wiring, { drivers, machineEvents, guestRecords, stops, syncCopies }: DriverParts) {
   const { context, lrm } = wiring;
   const { node, namespace, host, clock, caches, events } = context;
   const load = new NodeLoad(context, { drivers });
@@ -256,6 +256,7 @@ function observerParts(wiring: Wiring, { drivers, machineEvents, guestRecords, s
     cluster: () => caches.cluster(),
     guests: () => caches.guests(),
     migrations: marks,
+    isStopSlow: (name) => stops.isSlow(name),
     isToStart: (name) => isKeptRunning(name) && startsWithoutReport(name, caches),
     runOnDisks: (guest) => Math.max(0, ...inventory.disksOf(guest).map(({ run = 0 }) => run)),
     whySpared: (guest) =>

@@ -1,4 +1,4 @@
-import { CLUSTERS, guestsBoundTo, stopTimeoutOf } from "../crds/index.ts";
+import { boundedStopSeconds, CLUSTERS, guestsBoundTo } from "../crds/index.ts";
 import { classify, QuorateError } from "../lib/errors.ts";
 import type { NodeContext } from "./context.ts";
 import { NodeLrm, otherMembers, readInputs, silencesOfMembers } from "./ha/lrm/index.ts";
@@ -307,7 +307,7 @@ export class NodeAgent {
     if (this.#lrm === undefined || !caches.isAdopted()) return;
     const timeouts = this.#parts.guest.guests.here().flatMap((name) => {
       const guest = caches.guest(name);
-      return guest ? { name, seconds: stopTimeoutOf(guest, caches.resource(name)) } : [];
+      return guest ? { name, seconds: boundedStopSeconds(guest, caches.resource(name)) } : [];
     });
     await this.#parts.host.shutdown.saveTimeouts(timeouts);
   }

@@ -157,7 +157,7 @@ spec:
                   minimum: 0
                   maximum: 3600
                   default: 60
-                  description: Seconds that the guest has to shut down before its power is cut. 0 cuts it at once. Default 60, which defers to stopTimeoutSeconds of the Guest.
+                  description: Seconds that the guest has to shut down before its power is cut. 0 cuts it at once. Default 60, which counts as unset, and defers to stopTimeoutSeconds of the Guest.
             status:
               title: HAResourceStatus
               type: object

@@ -164,9 +164,11 @@ export * from "./rules/ledger.ts";
 export * from "./rules/leftover-disks.ts";
 export {
   type AnyResource,
+  boundedStopSeconds,
   DEFAULT_STOP_TIMEOUT_SECONDS,
   FORCE_STOP_ANNOTATION,
   forcedStop,
+  forceStopAdvice,
   implicitResource,
   isForcedStopOver,
   isOnDemand,

@@ -2415,7 +2415,8 @@ export interface GuestSpec {
   startDelaySeconds: number;
   /**
    * Seconds that the guest has to shut down before its power is cut, in a stop, restart, relocation or host shutdown. A
-   * value other than 60 in its HAResource takes precedence. Default 60.
+   * value other than 60 in its HAResource takes precedence. If unset, only a host shutdown cuts the power, after 60 s;
+   * other stops wait.
    */
   stopTimeoutSeconds?: number;
   /**
@@ -5168,8 +5169,8 @@ export interface HAResourceSpec {
    */
   failback: Failback;
   /**
-   * Seconds that the guest has to shut down before its power is cut. 0 cuts it at once. Default 60, which defers to
-   * stopTimeoutSeconds of the Guest.
+   * Seconds that the guest has to shut down before its power is cut. 0 cuts it at once. Default 60, which counts as
+   * unset, and defers to stopTimeoutSeconds of the Guest.
    */
   stopTimeoutSeconds: number;
 }
@@ -7021,8 +7022,8 @@ export interface HAPolicySpec {
    */
   failback: Failback;
   /**
-   * Seconds that the guest has to shut down before its power is cut. 0 cuts it at once. Default 60, which defers to
-   * stopTimeoutSeconds of the Guest.
+   * Seconds that the guest has to shut down before its power is cut. 0 cuts it at once. Default 60, which counts as
+   * unset, and defers to stopTimeoutSeconds of the Guest.
    */
   stopTimeoutSeconds: number;
 }

@@ -1,12 +1,20 @@
 /** Slow and forced stops, with the shipped controllers and agents. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { findCondition, GUESTS } from "../crds/index.ts";
+import { EVENTS } from "../lib/kube/index.ts";
+import { makeWorld } from "./make-world.ts";
 import { type Op, parseScenario } from "./scenario.ts";
-import { simulate } from "./world.ts";
+import type { World } from "./world.ts";
 
 const service = "vm101";
 const want = (state: string, name = service) => ({ op: "service.want", service: name, state });
 const force = (action: string) => ({ op: "guest.request", service, action, force: true });
+const timeout = (stopTimeoutSeconds: number, name = service) => ({
+  op: "guest.set",
+  service: name,
+  stopTimeoutSeconds,
+});
 const RELOCATE = { op: "service.move", service, target: "n2", mode: "restart" };
 
 /** Plays operations, by second, on guests that need 90 s to shut down. @returns a query for the times of events */
@@ -18,8 +26,8 @@ async function play(ops: Record<number, Op[]>, end_time: number, names = [servic
     nodes: { n1: host, n2: host, n3: host },
     services: { ...Object.fromEntries(names.map((name) => [name, slow])), ...others },
   };
-  const all = { 1: names.map((name) => ({ op: "guest.set", service: name, stopTimeoutSeconds: 600 })), ...ops };
-  const events = await simulate(
+  const all = { 1: names.map((name) => timeout(600, name)), ...ops };
+  const world = (await makeWorld(
     parseScenario({
       setup,
       cluster: { transfer_network: true },
@@ -27,13 +35,18 @@ async function play(ops: Record<number, Op[]>, end_time: number, names = [servic
       step_times: Object.keys(all).map(Number),
       end_time,
     }),
-  );
+  )) as World;
+  const events = await world.run();
   assert.deepEqual(
     events.filter((event) => event.class === "violation"),
     [],
   );
-  return (kind: string) =>
-    events.filter((event) => event.kind === kind && event.subject === service && event.t >= 20).map(({ t }) => t);
+  const times = (kind: string, name = service) =>
+    events.filter((event) => event.kind === kind && event.subject === name && event.t >= 20).map(({ t }) => t);
+  const warnings = world.api.all(EVENTS).filter(({ type }) => type === "Warning");
+  const kills = warnings.filter(({ reason }) => reason === "Killed").map(({ note }) => note);
+  const guest = world.api.all(GUESTS).find(({ metadata }) => metadata.name === service);
+  return Object.assign(times, { kills, ready: findCondition(guest, "Ready") });
 }
 
 describe("a guest that needs 90 s to shut down", () => {
@@ -75,6 +88,38 @@ describe("a guest that needs 90 s to shut down", () => {
     const ops = { 20: [want("stopped", "vm102")], 22: [{ op: "node.ring", node: "n1", up: false }] };
     assert.equal((await play(ops, 55, [service, "vm102"]))("start.ok").length, 1);
   });
+});
+
+describe("a guest without a stop timeout", () => {
+  const needs = (stops_after: number) => ({ node: "n1", volumes: 1, jobs: { n2: {} }, failure_model: { stops_after } });
+  const playWith = (seconds: number, ops: Record<number, Op[]>, end: number) =>
+    play(ops, end, [], { [service]: needs(seconds), vm102: needs(0) });
+
+  it("is not killed by a relocation, which lets other guests pass", async () => {
+    const times = await playWith(90, { 20: [RELOCATE], 25: [{ ...RELOCATE, service: "vm102" }] }, 120);
+    assert.deepEqual([times("move.ok").map((t) => t >= 110), times.kills], [[true], []]);
+    assert.deepEqual(
+      times("move.ok", "vm102").map((t) => t < 100),
+      [true],
+    );
+  });
+
+  it("is reported with the remedy while its stop lasts", async () => {
+    const { ready, kills } = await playWith(900, { 20: [want("stopped")] }, 90);
+    assert.deepEqual([ready?.reason, kills], ["ShutdownSlow", []]);
+    assert.match(ready?.message ?? "", /is stopping on n1.* stop vm101 --force/);
+  });
+
+  for (const [what, op, end, cause] of [
+    ["a forced stop", force("Stop"), 32, /its stop was forced/],
+    ["a timeout that is set meanwhile", timeout(3), 35, /did not shut down within/],
+    ["its host's shutdown", { op: "node.shutdown", node: "n1" }, 95, /did not shut down within 6\d s/],
+  ] as const)
+    it(`is killed by ${what}, with a warning`, async () => {
+      const times = await playWith(900, { 20: [want("stopped")], 25: [op] }, end);
+      assert.equal(times("stop.ok").length, 1);
+      assert.match(times.kills.join(), cause);
+    });
 });
 
 it("a hanging start does not delay the failover of an isolated host's other guests", async () => {

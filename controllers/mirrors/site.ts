@@ -1,6 +1,7 @@
 /** The objects and node states of the local cluster that mirror decisions read, with helpers to query them. Pure. */
 import {
   BEAT_ANNOTATION,
+  boundedStopSeconds,
   type Cluster,
   type ClusterPeer,
   type Finding,
@@ -16,7 +17,6 @@ import {
   nodeOfLease,
   parseBeat,
   parseRunningGuests,
-  stopTimeoutOf,
 } from "../../crds/index.ts";
 import { type Lease, leaseHolder } from "../../lib/kube/index.ts";
 import { hasOffConfirmation } from "../off-confirmation.ts";
@@ -115,7 +115,7 @@ export function hasFailedStop({ resources, alive, wallMs }: Site, guest: Guest |
   // In the state Stopped, the agent repeats the stop and reports no result.
   const { state, nodeName = "", lastTransitionTime = "" } = resource.status ?? {};
   const sinceMs = Math.max(Date.parse(lastTransitionTime), Date.parse(guest.status.startTime ?? "") || 0);
-  const dueMs = sinceMs + stopTimeoutOf(guest, resource) * 1000 + KILL_MS;
+  const dueMs = sinceMs + boundedStopSeconds(guest, resource) * 1000 + KILL_MS;
   return state === "Stopped" && alive.includes(nodeName) && wallMs > dueMs;
 }
 

@@ -1,6 +1,6 @@
 /** The request to shut a whole cluster down, and the order in which its guests stop. Pure. */
 import type { Cluster, Guest, HAResource } from "../types.ts";
-import { stopTimeoutOf } from "./lifecycle.ts";
+import { boundedStopSeconds } from "./lifecycle.ts";
 
 /**
  * Annotation of a Cluster: `<time>/<seconds>/<boot id>,...`. The hosts with these boot ids power off within the seconds
@@ -57,6 +57,6 @@ export function stopGroups(
     .map(([, group]) => ({
       guests: group.map(({ metadata }) => metadata.name),
       seconds:
-        MARGIN_SECONDS + Math.max(...group.map((guest) => stopTimeoutOf(guest, resourceOf(guest.metadata.name)))),
+        MARGIN_SECONDS + Math.max(...group.map((guest) => boundedStopSeconds(guest, resourceOf(guest.metadata.name)))),
     }));
 }

@@ -5,6 +5,7 @@
 
 import { Memo } from "../../lib/memo.ts";
 import type { Guest, HAResource, RunStrategy } from "../types.ts";
+import { DRILL_LABEL } from "./snapshots.ts";
 import { volumeMoves } from "./volume-moves.ts";
 
 /** Annotation of a Guest: `<Start|Stop|Restart>/<any unique text>`. The CRM acts on each value once, and removes it. */
@@ -16,6 +17,7 @@ export const REQUEST_ANNOTATION = "quorate.dev/request";
  */
 export const FORCE_STOP_ANNOTATION = "quorate.dev/force-stop";
 
+/** The time of a guest without a timeout where a stop cannot wait, and the stored default of an HAResource. */
 export const DEFAULT_STOP_TIMEOUT_SECONDS = 60;
 
 /** The annotation that forces the stop of the guest's current run. Empty if it has never run. */
@@ -41,10 +43,26 @@ export function isForcedStopOver(guest: Guest, resource: HAResource | undefined)
   return isCurrent && spec.state === "Started" && status?.state !== "RequestStop" && parseRequest(guest) === undefined;
 }
 
-/** The seconds that a guest has to shut down. The API server defaults the HAResource's field, so 60 counts as unset. */
-export function stopTimeoutOf(guest: Guest, resource: HAResource | undefined): number {
+/**
+ * The seconds after which a stop kills the guest. Undefined if the user has set none, so that the stop waits. The API
+ * server defaults the HAResource's field, so 60 counts as unset there.
+ */
+export function stopTimeoutOf(guest: Guest, resource: HAResource | undefined): number | undefined {
   const underHa = resource?.spec.stopTimeoutSeconds ?? DEFAULT_STOP_TIMEOUT_SECONDS;
-  return underHa === DEFAULT_STOP_TIMEOUT_SECONDS ? (guest.spec.stopTimeoutSeconds ?? underHa) : underHa;
+  if (underHa !== DEFAULT_STOP_TIMEOUT_SECONDS) return underHa;
+  // A FailoverTest's clone is destroyed after its stop, and nobody is there to force it.
+  const isDisposable = guest.metadata.labels?.[DRILL_LABEL] !== undefined;
+  return guest.spec.stopTimeoutSeconds ?? (isDisposable ? DEFAULT_STOP_TIMEOUT_SECONDS : undefined);
+}
+
+/** The seconds that a guest gets where its stop cannot wait indefinitely, as in its host's shutdown. */
+export function boundedStopSeconds(guest: Guest, resource: HAResource | undefined): number {
+  return stopTimeoutOf(guest, resource) ?? DEFAULT_STOP_TIMEOUT_SECONDS;
+}
+
+/** The advice for a guest that does not shut down. */
+export function forceStopAdvice({ metadata: { name, namespace } }: Guest): string {
+  return `to cut its power: kubectl quorate stop ${name} --force -n ${namespace}`;
 }
 
 export interface RunRequest {

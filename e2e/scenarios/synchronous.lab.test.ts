@@ -46,6 +46,8 @@ describe("synchronous replication", { skip: whyNoLab() ?? false }, () => {
     const machine = { image: "sqlite", agent: "Enabled", hotPlug: "Enabled" };
     address = await startLiveGuest(installed, { name: GUEST, storageName: "trees", copies: ["n2"], machine });
     ({ client } = await RecordClient.connect(lab, address));
+    // This image ignores the power button.
+    await installed.patch("guest", GUEST, { stopTimeoutSeconds: 60 });
     await installed.patch("replicationjob", JOB, { mode: "Synchronous" });
     return installed;
   });

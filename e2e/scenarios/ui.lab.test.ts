@@ -360,6 +360,8 @@ describe("the page and the dashboard on a lab", { skip: whyNoLab() ?? false }, (
     await form.press("Add a disk");
     await form.fill({ Size: "64Mi" }, "disk1");
     await save();
+    // The ISO's system ignores the power button.
+    await installed.patch("guest", "setup", { stopTimeoutSeconds: 5 });
     await act("Restart");
     const attached = ["get", "guest", "setup", "-o", "jsonpath={.status.volumes[*].name}"];
     await until("the new disk", async () => /disk1/.test(await installed.kubectl(attached)), BOOT_MS);

@@ -1,4 +1,4 @@
-/** Windows installs updates while it shuts down. */
+/** Windows installs updates while it shuts down, which the default time in a host's shutdown would interrupt. */
 const WINDOWS_STOP_SECONDS = 3600;
 
 /** The `stopTimeoutSeconds` of a new Guest with this `spec.machine`. Undefined leaves the default. */

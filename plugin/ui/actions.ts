@@ -54,7 +54,7 @@ function maintenance(state: "on" | "off", label: string, effect: string): Defini
 
 const ACTIONS: Readonly<Record<Verb, Definition>> = {
   start: power("Start", "The guest is started on its host."),
-  stop: power("Stop", "The guest is asked to shut down, and is switched off if it does not in time."),
+  stop: power("Stop", "The guest is asked to shut down. Its power is cut only if it has a stop timeout."),
   restart: power("Restart", "The guest shuts down and starts again, which applies changes of its spec."),
   forceStop: power("Stop", "The guest's power is cut at once. It loses what it has not saved.", true),
   forceRestart: power(

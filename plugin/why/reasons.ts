@@ -1,5 +1,6 @@
 import {
   findCondition,
+  forceStopAdvice,
   type Guest,
   guestsOfRule,
   type HAResource,
@@ -65,10 +66,12 @@ export function reasonsWithoutHa(view: ClusterView, guest: Guest | undefined): s
   ].flat();
 }
 
-function withoutObstacle({ view, resource, guest }: Case): string {
+function withoutObstacle({ resource, guest }: Case): string {
   if (resource.status?.state === "RequestStop" && guest !== undefined) {
-    const force = `kubectl quorate stop ${guest.metadata.name} --force -n ${view.namespace}`;
-    return `it has up to ${stopTimeoutOf(guest, resource)} s to shut down; to cut its power: ${force}`;
+    const seconds = stopTimeoutOf(guest, resource);
+    const wait =
+      seconds === undefined ? "it is stopping, without a time limit" : `it has up to ${seconds} s to shut down`;
+    return `${wait}; ${forceStopAdvice(guest)}`;
   }
   if (resource.status?.state !== resource.spec.state) return "nothing blocks it: the controllers are reconciling it";
   const ready = findCondition(resource, "Ready");

@@ -33,6 +33,8 @@ describe("kubectl quorate why", () => {
   it("names the timeout of a guest that is shutting down, and the forced stop", () => {
     const view = webWith({ state: "RequestStop" }, { state: "Stopped", stopTimeoutSeconds: 900 });
     assert.match(why(view), /^- it has up to 900 s to shut down; .* stop web1 --force -n lab$/m);
+    const unlimited = webWith({ state: "RequestStop" }, { state: "Stopped" });
+    assert.match(why(unlimited), /^- it is stopping, without a time limit; .* stop web1 --force -n lab$/m);
   });
 
   it("reports what a guest waits for, with its agent's message", () => {

@@ -6,6 +6,7 @@ import {
   type GuestStatus,
   guestProcess,
   type StartOptions,
+  type StopOptions,
   serviceProcess,
 } from "../../agent/guests/drivers/index.ts";
 import type { Guest, GuestMachine } from "../../crds/index.ts";
@@ -104,8 +105,8 @@ export class GuestUnits implements GuestDriver {
     return this.#deliver(this.#start(name, isHeld));
   }
 
-  stop({ name }: GuestProcess, { timeoutSeconds }: { timeoutSeconds: number }): Promise<void> {
-    return this.#deliver(this.#stop(name, timeoutSeconds));
+  stop({ name }: GuestProcess, options: StopOptions): Promise<void> {
+    return this.#deliver(this.#stop(name, options));
   }
 
   readonly reconcile: NonNullable<GuestDriver["reconcile"]> = async ({ name, volumes, spec }, { grow }) => {
@@ -154,7 +155,7 @@ export class GuestUnits implements GuestDriver {
     });
   }
 
-  async #stop(name: string, timeoutSeconds: number): Promise<void> {
+  async #stop(name: string, { timeoutSeconds, onKill }: StopOptions): Promise<void> {
     const { guests, disks, node, machine } = this.#parts;
     guests.dismiss(name, node);
     this.#hanging.get(name)?.abort();
@@ -165,6 +166,8 @@ export class GuestUnits implements GuestDriver {
     while (machine.time.now < until && guests.startedAt(name, node) === since) await machine.sleep(STOP_MS);
     if (guests.startedAt(name, node) !== since) return;
     const hangs = guests.hangs(name, node) || disks.sync.isHeld(name, node);
+    if (timeoutSeconds === 0 || guests.stopsAfter(name, node) > timeoutSeconds * 1000)
+      this.#parts.agent.deliver(() => onKill?.());
     if (disks.isStuck(name, node) || !guests.stop(name, node))
       throw new QuorateError("StopFailed", `${name} does not stop, as the scenario says`);
     if (!hangs) disks.stopped(name, node);

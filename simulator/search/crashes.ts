@@ -45,7 +45,10 @@ const ASYNCHRONOUS: Readonly<Record<string, Operation>> = {
     request: move("a2", "live"),
     before: [{ op: "migration.at", step: "memory", ops: [{ op: "transfer.link", node: "a2", seconds: 12 }] }],
   },
-  "slow-relocation": { request: move("a2", "restart"), before: [{ op: "guest.hang" }] },
+  "slow-relocation": {
+    request: move("a2", "restart"),
+    before: [{ op: "guest.set", stopTimeoutSeconds: 60 }, { op: "guest.hang" }],
+  },
   "stopped-move": { request: move("a2", "restart"), isStopped: true },
   snapshot: { request: { op: "snapshot.take" } },
   rollback: { request: { op: "snapshot.restore" }, isStopped: true },

@@ -207,7 +207,12 @@ class Running {
       clock,
       log,
       lease: this.lease,
-      work: new WorkTable({ start: begin, stop: begin, handOver: begin, move: begin }, clock, log, () => {}),
+      work: new WorkTable(
+        { start: begin, stop: begin, handOver: begin, isStopSlow: () => false, move: begin },
+        clock,
+        log,
+        () => {},
+      ),
       observe: async () => ({
         quorate: true,
         membership: "null",

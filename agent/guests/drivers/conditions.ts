@@ -2,6 +2,7 @@
 import {
   type Finding,
   findCondition,
+  forceStopAdvice,
   type Guest,
   type GuestState,
   type GuestStatus,
@@ -21,14 +22,17 @@ export interface GuestFacts extends Health {
   /** Why a service guest can never run on this node: its systemd unit belongs to another Guest. */
   readonly conflict?: string | undefined;
   readonly startProblem?: GuestFault | undefined;
+  readonly isStopSlow?: boolean | undefined;
   /** Ends the message of a guest that is simply stopped. */
   readonly stoppedRemark?: string;
 }
 
+const SHUTDOWN_SLOW = "ShutdownSlow";
+
 const FAULTS: ReadonlySet<string> = new Set([
   "WaitingForCopy",
   ...["NoSpace", "IOError", "Panicked", "WatchdogFired", "EmulatorError", "NetworkLost", "TPMLost", "NotConfigured"],
-  ...[CRASH_LOOP, UNIT_IS_ALIAS, UNRESPONSIVE, HUNG],
+  ...[CRASH_LOOP, UNIT_IS_ALIAS, UNRESPONSIVE, HUNG, SHUTDOWN_SLOW],
 ]);
 
 /** Returns a fault that the new status has and the Guest's current status lacks. */
@@ -53,7 +57,15 @@ export function beginsHalt(guest: Guest, state: GuestStatus["state"], { type, re
 }
 
 export function guestFindings(guest: Guest, facts: GuestFacts): Finding[] {
-  return [ready(guest, facts), ...restartRequired(guest, facts)];
+  return [withSlowStop(guest, facts, ready(guest, facts)), ...restartRequired(guest, facts)];
+}
+
+function withSlowStop(guest: Guest, { node, state, isStopSlow }: GuestFacts, found: Finding): Finding {
+  if (!isStopSlow || state === "Stopped") return found;
+  const slow = `is stopping on ${node}, but has not shut down for over a minute; ${forceStopAdvice(guest)}`;
+  // A fault keeps its reason, because failovers depend on it.
+  if (![state, "ProbeFailed"].includes(found.reason)) return { ...found, message: `${found.message}; it ${slow}` };
+  return { ...found, status: "False", reason: SHUTDOWN_SLOW, message: slow };
 }
 
 function ready(guest: Guest, facts: GuestFacts): Finding {

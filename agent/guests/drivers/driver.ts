@@ -160,8 +160,10 @@ export interface StartOptions {
 }
 
 export interface StopOptions {
-  /** How long the guest may take to shut down. With 0, it is killed at once. */
+  /** How long the guest may take to shut down. With 0, it is killed at once, and with Infinity never. */
   readonly timeoutSeconds: number;
+  /** Called if the guest is killed instead of shutting down. */
+  readonly onKill?: () => void;
   readonly signal?: AbortSignal;
 }
 

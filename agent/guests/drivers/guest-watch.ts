@@ -45,6 +45,8 @@ export interface GuestWatchOptions extends GuestPollOptions, Pick<NodeContext, "
   readonly skippedRun: () => number;
   /** Whether HA is about to start the guest, or keeps it running. */
   readonly isToStart: (guest: string) => boolean;
+  /** Whether the guest has been shutting down for unusually long. */
+  readonly isStopSlow?: (guest: string) => boolean;
   /** Supplies the Guest's status fields and conditions about moves of its volumes to other storages. */
   readonly moveReports: { of(guest: Guest): Pick<GuestStatus, "volumeMoves"> & { readonly findings: Finding[] } };
   readonly onFault: (guest: Guest, fault: GuestFault) => void;
@@ -296,6 +298,7 @@ export class GuestWatch extends GuestPoll {
       fault: reported?.fault ?? (running ? pause : undefined),
       conflict: drivers.conflict(guest),
       startProblem: health.startProblem(name),
+      isStopSlow: this.#options.isStopSlow?.(name),
       stoppedRemark: restoreRemark(this.#options.cluster()),
       ...(running ? health.of(guest) : {}),
     };

@@ -226,9 +226,11 @@ export class Guests {
   }
 
   /** Stops all machines and containers for a host shutdown, even if one stop fails. Systemd stops service guests. */
-  async stopMachines(timeoutSeconds: (guest: string) => number): Promise<void> {
+  async stopMachines(timeoutSeconds: (guest: string) => number, onKill?: (guest: string) => void): Promise<void> {
     const running = await this.#running(this.#drivers.filter(({ stopsWithHost }) => stopsWithHost !== true));
-    await eachOf(running, (guest) => this.stop(guest, { timeoutSeconds: timeoutSeconds(guest.name) }));
+    await eachOf(running, (guest) =>
+      this.stop(guest, { timeoutSeconds: timeoutSeconds(guest.name), onKill: () => onKill?.(guest.name) }),
+    );
   }
 
   /**

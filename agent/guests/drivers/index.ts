@@ -20,6 +20,7 @@ export type {
   Media,
   ReleaseHold,
   StartOptions,
+  StopOptions,
   VolumeChanges,
 } from "./driver.ts";
 export { forgetGuest, GuestRecords, readGuestRecords, writeGuestRecord } from "./guest-records.ts";

@@ -31,6 +31,8 @@ export class Departures {
   readonly #options: DeparturesOptions;
   /** By guest: the uid of a migration command that has sent all data, but whose result may not be written yet. */
   readonly #completed = new RecentMap<string, string | undefined>();
+  /** The slot of `maxParallelRuns` that each lock from `begin` occupies. */
+  readonly #slots = new WeakMap<GuestLock, Disposable | undefined>();
 
   constructor(context: ContextOf<DeparturesOptions>, collaborators: Collaborators<DeparturesOptions>) {
     const options = { ...context, ...collaborators };
@@ -66,7 +68,7 @@ export class Departures {
     const name = `to ${target}`;
     // Wait until `maxParallelRuns` allows another transfer. Lock the guest only then, so that it keeps replicating.
     using held = new DisposableStack();
-    held.use(bulk && (await this.#takeSlot(signal)));
+    const slot = held.use(bulk && (await this.#takeSlot(signal)));
     using transfer = await locks.acquire(guest, { operation: "MigrationTransfer", name, target, keepsSession }, signal);
     const request = { operation: "MigrationCutover", name, keepsSession } as const;
     const send = async () => bulk?.(transfer.signal);
@@ -76,7 +78,9 @@ export class Departures {
     const cutover = kept ?? held.use(await locks.acquire(guest, request, signal));
     const both = held.move();
     const release = () => both.dispose();
-    return { ...cutover, release, [Symbol.dispose]: release };
+    const lock = { ...cutover, release, [Symbol.dispose]: release };
+    this.#slots.set(lock, slot);
+    return lock;
   }
 
   /**
@@ -134,7 +138,10 @@ export class Departures {
     const timer = new AbortController();
     const share = async () => {
       await this.#options.clock.sleep(RUNS_WAIT_MS, timer.signal);
-      if (!timer.signal.aborted) await cutover.convert(shared);
+      if (timer.signal.aborted) return;
+      // A shutdown sends nothing, and has no time limit.
+      if (shared.operation === "MigrationShutdown") this.#slots.get(cutover)?.[Symbol.dispose]();
+      await cutover.convert(shared);
     };
     share().catch(() => {});
     return () => {

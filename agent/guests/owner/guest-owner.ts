@@ -200,6 +200,10 @@ export class GuestOwner {
     this.#options.stops.force(name);
   }
 
+  isStopSlow(name: string): boolean {
+    return this.#options.stops.isSlow(name);
+  }
+
   async #end(name: string, options: { timeoutSeconds?: number }, signal: AbortSignal): Promise<void> {
     const guest = this.#options.guest(name);
     if (guest === undefined) {

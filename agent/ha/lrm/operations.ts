@@ -52,6 +52,10 @@ export class GuestOperations {
     this.#parts.owner.forceStop(guest);
   }
 
+  isStopSlow(guest: string): boolean {
+    return this.#parts.owner.isStopSlow(guest);
+  }
+
   handOver(guest: string, signal: AbortSignal): Promise<void> {
     return this.#parts.owner.handOver(guest, signal);
   }

@@ -239,7 +239,7 @@ describe("a temporarily refused start", () => {
       throw new StartRefused("RunsElsewhere", "it runs on n2");
     };
     const work = new WorkTable(
-      { start, stop: async () => {}, handOver: async () => {}, move: async () => {} },
+      { start, stop: async () => {}, handOver: async () => {}, isStopSlow: () => false, move: async () => {} },
       clock,
       pino({ level: "silent" }),
       () => ended.resolve(),

@@ -14,6 +14,7 @@ test("an aborted move fails, and other operations are unaffected", async () => {
     start: (_guest: string, _uid: string, signal: AbortSignal) => untilAborted(signal),
     stop: async () => {},
     handOver: async () => {},
+    isStopSlow: () => false,
     move: (_guest: string, _target: string, _mode: string, signal: AbortSignal) => untilAborted(signal),
   };
   const work = new WorkTable(operations, new ManualClock(), pino({ level: "silent" }), () => ends.shift()?.());
@@ -37,7 +38,7 @@ test("an aborted move fails, and other operations are unaffected", async () => {
 test("a start during an update of its Guest is refused without a warning", async () => {
   const { promise, resolve } = Promise.withResolvers<void>();
   const refuse = () => Promise.reject(new StartRefused("GuestChanged", "it has changed"));
-  const operations = { start: refuse, stop: refuse, handOver: refuse, move: refuse };
+  const operations = { start: refuse, stop: refuse, handOver: refuse, isStopSlow: () => false, move: refuse };
   const work = new WorkTable(operations, new ManualClock(), pino({ level: "silent" }), resolve);
   work.begin("web", "u1", { action: "start" });
   await promise;

@@ -32,7 +32,12 @@ export class WorkTable {
   }
 
   get view(): Readonly<Record<string, LrmWork>> {
-    return Object.fromEntries(this.#entries);
+    const view = Object.fromEntries(this.#entries);
+    for (const guest of this.#moves.keys()) {
+      const work = this.#entries.get(guest);
+      if (work && this.#operations.isStopSlow(guest)) view[guest] = { ...work, awaitsShutdown: true };
+    }
+    return view;
   }
 
   get starts(): number {

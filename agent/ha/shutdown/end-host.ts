@@ -10,7 +10,7 @@ export interface EndHostParts extends Pick<NodeContext, "host" | "clock" | "log"
     /** All guests that may have a process on this host, under HA or not. Throws if that cannot be determined. */
     running(): Promise<readonly string[]>;
     /** Asks each machine to shut down, and kills it at the time-out. */
-    stopMachines(timeoutSeconds: (guest: string) => number): Promise<void>;
+    stopMachines(timeoutSeconds: (guest: string) => number, onKill: (guest: string) => void): Promise<void>;
   };
   readonly keeper: { status(): Promise<{ armed: boolean }>; disarm(): Promise<unknown> };
 }
@@ -42,7 +42,10 @@ export async function endHost(parts: EndHostParts): Promise<void> {
   const answered = await agentDone(parts, capped(shutdownLimits(timeouts).agent) * 1000);
   if (!answered) log.warn("the agent does not answer: machines are stopped in order, nothing is given away");
   await guests
-    .stopMachines((guest) => capped(secondsOf(timeouts, guest)))
+    .stopMachines(
+      (guest) => capped(secondsOf(timeouts, guest)),
+      (guest) => log.warn({ guest }, "the guest has not shut down in time, and is killed"),
+    )
     .catch((error) => log.error({ reason: classify(error).reason }, classify(error).message));
   if (!answered) await closeWatchdog(parts);
   log.info("the host may go down");

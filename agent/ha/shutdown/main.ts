@@ -18,7 +18,7 @@ export async function main(): Promise<void> {
     log: processLog("host-shutdown"),
     guests: {
       running: () => guests.remaining(),
-      stopMachines: (timeoutSeconds) => guests.stopMachines(timeoutSeconds),
+      stopMachines: (timeoutSeconds, onKill) => guests.stopMachines(timeoutSeconds, onKill),
     },
     keeper: new KeeperClient(host.path(SOCKET_PATH), { timeoutMs: 5_000 }),
   });

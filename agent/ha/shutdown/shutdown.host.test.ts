@@ -159,7 +159,11 @@ describe("a systemd shutdown", { skip: MISSING }, () => {
           status: { vmid: 100 },
         };
         const caches = { guest: () => guest, subscribe: () => () => {} };
-        const stops = new GuestStops({ namespace: "lab", caches }, driver);
+        const stops = new GuestStops(
+          { namespace: "lab", clock, caches, events: { event: () => {} } },
+          driver,
+          () => false,
+        );
         const start = stops.abortable(name, undefined, () => driver.start({ ...key, unit }, { disks: [] }));
         const state = async () => (await driver.states([{ ...key, unit }]))[0].state;
         await until(`${unit} starts`, async () => (await state()) === "Starting");

@@ -6,11 +6,11 @@
 
 import { isDeepStrictEqual } from "node:util";
 import {
+  boundedStopSeconds,
   bytesOf,
   currentRun,
   type Guest,
   nodeOfDisk,
-  stopTimeoutOf,
   type VolumeMove,
   volumeMoves,
 } from "../../../crds/index.ts";
@@ -221,7 +221,7 @@ export class Attempt {
     await this.#untilOnlyRuns();
     await this.#lock.convert({ operation: "VolumeMoveRestart" });
     this.#show("WaitingForRestart");
-    const stopMs = stopTimeoutOf(this.#guest, this.#parts.caches.resource(name)) * 1000;
+    const stopMs = boundedStopSeconds(this.#guest, this.#parts.caches.resource(name)) * 1000;
     for (const until = clock.elapsedMs() + STOP_WITHIN_MS + stopMs; guests.running(name) !== false;) {
       const message = `the container was not restarted for the final sync: kubectl quorate restart ${name} -n ${namespace}`;
       if (clock.elapsedMs() > until) throw new QuorateError("WaitingForStop", message);

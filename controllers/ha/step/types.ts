@@ -342,7 +342,7 @@ export interface GuestView {
   /** Nodes that are receiving the guest in a live migration, and have not resumed it. */
   readonly incomingOn?: readonly string[];
   /** How long the guest gets to shut down, unless a stop request has its own timeout. */
-  readonly stopTimeoutSeconds?: number;
+  readonly stopTimeoutSeconds?: number | undefined;
   /** Node -> the disk data that the guest would start from there. Absent if it has no local disks. */
   readonly data?: Readonly<Record<string, NodeData>>;
   /** Automatic recovery uses no copy older than this timestamp. If absent, any age is accepted. */

@@ -16,6 +16,8 @@ const SPEC = {
   ...MACHINE,
   // Without its channel, the image's guest agent prints errors on the console.
   machine: { ...MACHINE.machine, image: "sqlite", agent: "Enabled" },
+  // This image ignores the power button.
+  stopTimeoutSeconds: 60,
   volumes: [
     { name: "root", storageName: STORAGE, size: "64Mi" },
     { name: "notes", storageName: STORAGE === "tank" ? "trees" : "secret", size: "16Mi" },

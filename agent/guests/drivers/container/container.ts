@@ -105,7 +105,7 @@ export class ContainerDriver implements GuestDriver<ContainerSpec> {
   }
 
   /** Shuts the container down, and kills it after the timeout. Takes no lock: nothing may block a stop. */
-  async stop(guest: GuestProcess, { timeoutSeconds, signal }: StopOptions): Promise<void> {
+  async stop(guest: GuestProcess, { timeoutSeconds, signal, onKill }: StopOptions): Promise<void> {
     const gone = () => this.#isGone(guest);
     const beganAt = this.#clock.elapsedMs();
     const deadline = beganAt + timeoutSeconds * 1000;
@@ -118,6 +118,7 @@ export class ContainerDriver implements GuestDriver<ContainerSpec> {
       if (await pollUntil(this.#clock, gone, withinMs, signal, pauseMs)) return;
     }
     if (await gone()) return;
+    onKill?.();
     // lxc-stop also thaws the container and cleans up. It is not awaited, so a hung LXC cannot delay the kill.
     lxc(this.#host, "stop", guest, "--kill").catch(() => {});
     if (await pollUntil(this.#clock, gone, 1_000, signal)) return;

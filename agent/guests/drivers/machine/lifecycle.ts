@@ -172,7 +172,7 @@ export abstract class MachineLifecycle<Spec extends MachineSpec, Monitors extend
   }
 
   /** Shuts the machine down, and kills it after the timeout. Takes no mutex: nothing may block a stop. */
-  async stop(guest: GuestProcess, { timeoutSeconds, signal }: StopOptions): Promise<void> {
+  async stop(guest: GuestProcess, { timeoutSeconds, signal, onKill }: StopOptions): Promise<void> {
     const { clock } = this;
     const pid = await this.pidOf(guest);
     const gone = () => this.isGone(guest, pid);
@@ -190,7 +190,10 @@ export abstract class MachineLifecycle<Spec extends MachineSpec, Monitors extend
       else await isAccepted("system_powerdown");
       await pollUntil(clock, gone, Math.min(PRESS_AGAIN_MS, deadline - clock.elapsedMs()), signal);
     }
-    if (!(await gone()) && (await isAccepted("quit"))) await pollUntil(clock, gone, QUIT_WITHIN_MS, signal);
+    if (!(await gone())) {
+      if (!hasNothingToEnd) onKill?.();
+      if (await isAccepted("quit")) await pollUntil(clock, gone, QUIT_WITHIN_MS, signal);
+    }
     if (!(await gone())) await this.kill(guest);
     if (!(await pollUntil(clock, gone, KILL_WITHIN_MS, signal)))
       throw new QuorateError(

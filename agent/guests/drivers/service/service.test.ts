@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { test } from "node:test";
+import { mock, test } from "node:test";
 import { QuorateError } from "../../../../lib/errors.ts";
 import { FakeHost } from "../../../host/testing/fake-host.ts";
 import type { StorageDriver } from "../../../storage/drivers/index.ts";
@@ -180,8 +180,20 @@ test("a service whose Guest was deleted keeps running and is still reported, als
 test("a service that does not exit is killed, and is never reported as stopped while it runs", async () => {
   const { host, guests } = on(shown("active"));
   using _ = host;
-  await assert.rejects(guests.stop(web, { timeoutSeconds: 1 }), { reason: "StopFailed" });
+  const onKill = mock.fn();
+  await assert.rejects(guests.stop(web, { timeoutSeconds: 0.05, onKill }), { reason: "StopFailed" });
   assert.ok(host.commands.includes("systemctl kill --signal=SIGKILL -- web@1.service"));
+  assert.equal(onKill.mock.callCount(), 1);
+});
+
+test("a service whose stop is cancelled is not killed", async () => {
+  const { host, guests } = on(shown("deactivating"));
+  using _ = host;
+  await assert.rejects(guests.stop(web, { timeoutSeconds: Infinity, signal: AbortSignal.abort() }));
+  assert.deepEqual(
+    host.commands.filter((line) => / (stop|kill) /.test(line)),
+    ["systemctl --no-ask-password stop -- web@1.service"],
+  );
 });
 
 test("a running service cannot be paused, and is consistent only if one snapshot suffices", async () => {

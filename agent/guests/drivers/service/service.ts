@@ -13,6 +13,7 @@ import type {
   StartOptions,
   StopOptions,
 } from "../driver.ts";
+import { pollUntil } from "../machine/answer-within.ts";
 import { invalid } from "../names.ts";
 import { UNIT_FAILED, UNIT_IS_ALIAS, unitEnabled } from "../unit-faults.ts";
 import { HostUnits, hasEnded, type UnitStatus } from "../units.ts";
@@ -20,6 +21,7 @@ import { CrashLoops } from "./crash-loops.ts";
 import { serviceProcess, UNIT } from "./shape.ts";
 
 const START_WITHIN_MS = 120_000;
+const ASK_AGAIN_MS = 5_000;
 const KILL_WITHIN_MS = 15_000;
 const OTHER_STATES = { activating: "Starting", deactivating: "Stopping", other: "Unknown" } as const;
 
@@ -137,13 +139,23 @@ export class ServiceDriver implements GuestDriver {
     });
   }
 
-  async stop(guest: GuestProcess, { timeoutSeconds }: StopOptions): Promise<void> {
+  async stop(guest: GuestProcess, { timeoutSeconds, signal, onKill }: StopOptions): Promise<void> {
     // The unit belongs to another Guest, and must not be stopped on behalf of this one.
     if (this.#owner(guest) !== undefined) return;
     const unit = serviceUnit(guest);
     const gone = async () => hasEnded(await this.#units.status(unit));
-    if (timeoutSeconds > 0) await this.#units.change("stop", unit, timeoutSeconds * 1000).catch(() => {});
-    if (await gone()) return;
+    const hadEnded = await gone();
+    const deadline = this.#clock.elapsedMs() + timeoutSeconds * 1000;
+    const sliceMs = () => Math.max(1, Math.min(ASK_AGAIN_MS, deadline - this.#clock.elapsedMs()));
+    // systemd continues a stop whose client has timed out. Short waits let a cancelled move end without a kill.
+    while (this.#clock.elapsedMs() < deadline) {
+      await this.#units.change("stop", unit, Math.ceil(sliceMs())).catch(() => {});
+      if (await pollUntil(this.#clock, gone, sliceMs(), signal)) break;
+    }
+    const status = await this.#units.status(unit);
+    // systemd kills a unit that exceeds its own TimeoutStopSec.
+    if (!hadEnded && (!hasEnded(status) || status.result === "timeout")) onKill?.();
+    if (hasEnded(status)) return;
     await this.#units.kill(unit, "SIGKILL");
     await this.#units.change("stop", unit, KILL_WITHIN_MS).catch(() => {});
     if (!(await gone()))

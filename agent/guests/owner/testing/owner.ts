@@ -53,8 +53,13 @@ export class OwnerWithFakeDisks extends GuestOwner {
       checks: new StartChecks(context, { sources: { requireDisks: nothing }, mirrors, inventory }),
       departures: new Departures(context, { slots: new TransferSlots(() => 4), record: () => undefined }),
       stops: new GuestStops(
-        { namespace, caches: { guest, resource: () => undefined, subscribe: () => nothing } },
+        {
+          ...context,
+          events: { event: () => {} },
+          caches: { guest, resource: () => undefined, subscribe: () => nothing },
+        },
         drivers,
+        () => false,
       ),
       health: { startEnded: () => {} },
       media: { of: async () => ({}) },

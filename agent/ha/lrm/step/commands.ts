@@ -37,7 +37,7 @@ function planCommands(isChosen: (guest: LrmGuestView) => boolean, world: World):
   const changes: Change[] = [];
   const running = Object.values(view.work).filter((work) => work.outcome === undefined);
   let free = freeWorkers(world);
-  let moves = running.filter((work) => work.action === "move").length;
+  let moves = running.filter((work) => work.action === "move" && !work.awaitsShutdown).length;
   moves += world.effects.filter(({ type }) => type === "move").length;
   const begun = [...world.state.begun];
   for (const id of inOrder(view.guests)) {

@@ -86,6 +86,8 @@ export interface LrmWork {
   readonly isHeld?: boolean;
   /** The operation has had a transient error, and its next attempt has not begun. */
   readonly awaitsRetry?: true;
+  /** The move waits for a guest that is slow to shut down, and so counts against no limit. */
+  readonly awaitsShutdown?: true;
 }
 
 /** Counts a guest's crashes under one start command. */

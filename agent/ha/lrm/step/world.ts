@@ -36,7 +36,7 @@ export function isConnected(world: World): boolean {
 /** How many more operations may begin under the limit `maxWorkers`. */
 export function freeWorkers(world: World): number {
   const running = Object.values(world.view.work).filter(
-    (work) => work.outcome === undefined && needsWorker(work.action, world),
+    (work) => work.outcome === undefined && !work.awaitsShutdown && needsWorker(work.action, world),
   );
   const begun = begunWork({ effects: world.effects.filter(({ type }) => needsWorker(type, world)) });
   return Math.max(0, world.parameters.maxWorkers - running.length - begun.length);
