@@ -10,3 +10,17 @@ test("a schedule that never fires is a problem, but not one that has run for the
   for (const schedule of ["2026-01-15", "02-29"]) assert.equal(problemOf({ schedule }), undefined);
   assert.equal(problemOf({ schedule: "02-30", suspend: true }), undefined);
 });
+
+test("a policy that was created or last ran while the clock was ahead runs at once, and then on schedule", () => {
+  const [now, ahead] = ["2026-06-01T12:30:00Z", "2026-07-01T00:00:00Z"];
+  for (const [creationTimestamp, status] of [
+    ["2026-01-01T00:00:00Z", { lastScheduleTime: ahead }],
+    [ahead, { lastScheduleTime: ahead }],
+    [ahead, {}],
+  ]) {
+    const policy = { metadata: { name: "a", creationTimestamp }, spec: { schedule: "hourly" }, status };
+    const { times } = scheduleState(policy, Date.parse(now));
+    assert.deepEqual(times, { lastScheduleTime: now, nextScheduleTime: "2026-06-01T13:00:00Z" });
+    assert.equal(scheduleState({ ...policy, status: times }, Date.parse(now) + 60_000).dueMs, undefined);
+  }
+});

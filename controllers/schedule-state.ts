@@ -1,6 +1,8 @@
-import type { ObjectMeta } from "../crds/index.ts";
+import { isInFuture, type ObjectMeta, pastMs } from "../crds/index.ts";
 import { rfc3339 } from "../lib/kube/index.ts";
 import { dueAfter } from "../lib/schedule/index.ts";
+
+const MINUTE_MS = 60_000;
 
 interface ScheduledPolicy {
   readonly metadata: ObjectMeta;
@@ -10,11 +12,11 @@ interface ScheduledPolicy {
 
 /** Evaluates a backup or snapshot policy's schedule. `dueMs` is set while it is due; `times` go into its status. */
 export function scheduleState({ metadata, spec, status }: ScheduledPolicy, wallMs: number) {
-  // Cap `lastScheduleTime` at now: one written by a clock that was ahead would stall the schedule.
-  const lastMs = Math.min(wallMs, Date.parse(status?.lastScheduleTime ?? metadata.creationTimestamp ?? ""));
-  const due = dueAfter(spec, lastMs);
+  const due = dueAfter(spec, pastMs(wallMs, status?.lastScheduleTime, metadata.creationTimestamp));
   const isActive = "dueMs" in due && !spec.suspend;
-  const dueMs = isActive && due.dueMs <= wallMs ? due.dueMs : undefined;
+  // After a run that is dated in the future, the true time of the last run is unknown, so no earlier result may serve.
+  const earliestMs = isInFuture(status?.lastScheduleTime, wallMs) ? wallMs - (wallMs % MINUTE_MS) : 0;
+  const dueMs = isActive && due.dueMs <= wallMs ? Math.max(due.dueMs, earliestMs) : undefined;
   const next = dueMs === undefined ? due : dueAfter(spec, wallMs);
   const nextMs = isActive && "dueMs" in next ? next.dueMs : Infinity;
   const lastScheduleTime = dueMs === undefined ? status?.lastScheduleTime : rfc3339(wallMs);

@@ -336,7 +336,7 @@ export {
   volumeMoves,
   whyNotMovable,
 } from "./rules/volume-moves.ts";
-export { isInFuture } from "./rules/wrong-clock.ts";
+export { isInFuture, oldestFirst, pastMs } from "./rules/wrong-clock.ts";
 export { STABLE_AFTER_MS } from "./stable-run.ts";
 export * from "./types.ts";
 export { undeclaredFields } from "./undeclared-fields.ts";

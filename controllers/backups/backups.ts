@@ -11,6 +11,8 @@ import {
   isBackupOf,
   isSelected,
   MANAGERS,
+  oldestFirst,
+  pastMs,
   reachesStore,
 } from "../../crds/index.ts";
 import { patch, remove } from "../../lib/kube/index.ts";
@@ -25,7 +27,11 @@ const FAILURES_KEPT = 3;
 export function planBackups(world: World): Work[] {
   return [...world.backupsOf].flatMap(([name, all]) => {
     const guest = world.guests.find(({ metadata }) => metadata.name === name);
-    const failed = all.filter(({ status }) => status?.phase === "Failed").toSorted((a, b) => timeOf(b) - timeOf(a));
+    const failed = oldestFirst(
+      all.filter(({ status }) => status?.phase === "Failed"),
+      timeOf,
+      world.wallMs,
+    ).reverse();
     const spare = [...Map.groupBy(failed, ({ spec }) => spec.policyName).values()].flatMap((policyBackups) =>
       policyBackups.slice(FAILURES_KEPT),
     );
@@ -63,7 +69,13 @@ function isBase(world: World, backup: Backup, all: readonly Backup[], guest: Gue
   const { storeName } = backup.spec;
   if (guest === undefined || backup.status?.snapshotName === undefined) return false;
   const own = all.filter((each) => each.spec.storeName === storeName && isBackupOf(each, guest));
-  if (newest(own.filter(({ status }) => status?.phase === "Completed")) !== backup) return false;
+  if (
+    newest(
+      world,
+      own.filter(({ status }) => status?.phase === "Completed"),
+    ) !== backup
+  )
+    return false;
   const isScheduled = world.backupPolicies.some(
     ({ spec }) => spec.storeName === storeName && isSelected(spec.guestSelector, guest),
   );
@@ -115,17 +127,21 @@ function chooseReader(world: World, backup: Backup, guest: Guest, store: BackupS
   // Find the nodes whose copy is newer than the backup's snapshot. Replication has sent them that snapshot too.
   const copies = jobs.flatMap(({ status }) => status?.copies ?? []);
   const current = others.filter((node) =>
-    copies.some(({ nodeName, creationTime }) => nodeName === node && Date.parse(creationTime) > timeOf(backup)),
+    copies.some(
+      ({ nodeName, creationTime }) => nodeName === node && pastMs(world.wallMs, creationTime) > timeOf(backup),
+    ),
   );
   const load = (node: string) =>
     world.backups.filter(({ status }) => status?.phase === "Running" && status.nodeName === node).length;
   const canHome = reachesStore(home, store) && !world.isLost(home);
-  const earlier = newest(backupsOf(world, guest).filter(hasEnded));
+  const earlier = newest(world, backupsOf(world, guest).filter(hasEnded));
   // Read the guest's own disks, not a copy, if the backup is manual or the last one failed (perhaps on a bad copy).
   const isHurried = canHome && (backup.spec.policyName === undefined || earlier?.status?.phase === "Failed");
   const [copy] = isHurried ? [] : current.toSorted((a, b) => load(a) - load(b));
   if (copy !== undefined) return to("Running", "Uploading", `it is read from the copy on ${copy}`, copy);
-  const untilMs = timeOf(backup) + (canHome ? COPY_WAIT_MS : 86_400_000);
+  const untilMs =
+    pastMs(world.wallMs, backup.status?.dataTime ?? backup.metadata.creationTimestamp) +
+    (canHome ? COPY_WAIT_MS : 86_400_000);
   const isComing = jobs.some(
     ({ spec, status }) =>
       !spec.suspend &&

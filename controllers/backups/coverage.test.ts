@@ -19,11 +19,18 @@ const backup = (guestName: string, phase: string) => ({
 
 test("a backup is overdue six hours after its time, and one that failed does not count", () => {
   const backups = [backup("db", "Completed"), backup("web", "Failed")] as never;
-  const at = (time: string, more = {}) => freshness(agesOf(policy(more), guests, backups), Date.parse(time));
+  const at = (time: string, more = {}) =>
+    freshness(agesOf(policy(more), guests, backups, Date.parse(time)), Date.parse(time));
   assert.equal(at("2026-01-01T07:59:00Z").status, "True");
   assert.match(at("2026-01-01T08:01:00Z").message, /of "web";/);
   assert.match(at("2026-01-02T08:01:00Z").message, /of "db", "web";/);
   assert.equal(at("2026-01-02T08:01:00Z", { suspend: true }).status, "True");
+});
+
+test("a backup dated in the future does not make a guest's backups fresh", () => {
+  const misdated = { ...backup("db", "Completed"), status: { phase: "Completed", dataTime: "2026-02-01T02:00:01Z" } };
+  const now = Date.parse("2026-01-02T08:01:00Z");
+  assert.match(freshness(agesOf(policy(), guests, [misdated] as never, now), now).message, /of "db", "web";/);
 });
 
 test("guests with disks that no policy selects are named", () => {

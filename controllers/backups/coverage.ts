@@ -1,5 +1,13 @@
 /** Finds guests that lack backups, for conditions and metrics. Pure. */
-import { type Backup, type BackupPolicy, type Guest, isBackupOf, isSelected } from "../../crds/index.ts";
+import {
+  type Backup,
+  type BackupPolicy,
+  type Guest,
+  isBackupOf,
+  isInFuture,
+  isSelected,
+  pastMs,
+} from "../../crds/index.ts";
 import type { KubeObject } from "../../lib/kube/index.ts";
 import { dueAfter } from "../../lib/schedule/index.ts";
 import type { Finding } from "../conditions.ts";
@@ -23,7 +31,12 @@ export function createdAt({ metadata }: KubeObject): number {
 }
 
 /** The last and next backup times of each guest that the policy selects. */
-export function agesOf(policy: BackupPolicy, guests: readonly Guest[], backups: readonly Backup[]): Age[] {
+export function agesOf(
+  policy: BackupPolicy,
+  guests: readonly Guest[],
+  backups: readonly Backup[],
+  wallMs: number,
+): Age[] {
   const { metadata, spec } = policy;
   const good = backups.filter(
     ({ spec, status }) => spec.policyName === metadata.name && status?.phase === "Completed" && !status.damaged,
@@ -33,8 +46,10 @@ export function agesOf(policy: BackupPolicy, guests: readonly Guest[], backups: 
     .filter((guest) => isSelected(spec.guestSelector, guest) && hasData(guest))
     .map((guest) => {
       const own = (byGuest.get(guest.metadata.name) ?? []).filter((each) => isBackupOf(each, guest));
-      const lastMs = Math.max(...own.map(timeOf));
-      const sinceMs = Number.isFinite(lastMs) ? lastMs : Math.max(createdAt(policy), createdAt(guest));
+      const lastMs = Math.max(...own.map(timeOf).filter((timeMs) => !isInFuture(timeMs, wallMs)));
+      const sinceMs = Number.isFinite(lastMs)
+        ? lastMs
+        : Math.max(...[policy, guest].map((each) => pastMs(wallMs, each.metadata.creationTimestamp)));
       const due = dueAfter(spec, sinceMs);
       const dueMs = "dueMs" in due ? due.dueMs : sinceMs;
       return { guest: guest.metadata.name, lastMs, dueMs: spec.suspend ? undefined : dueMs };

@@ -1,6 +1,7 @@
 import { findCondition, withoutStandbys } from "../../crds/index.ts";
 import { gauge } from "../../lib/kube/index.ts";
 import { LiveSet } from "../../lib/live-set.ts";
+import { clusterClock } from "../../lib/remote-clock.ts";
 import type { ClusterCaches } from "../runtime/index.ts";
 import { agesOf, createdAt, unselected } from "./coverage.ts";
 
@@ -27,7 +28,7 @@ function scheduled(caches: ClusterCaches) {
   return caches.backupPolicies.list().flatMap((policy) => {
     const { namespace = "", name } = policy.metadata;
     const guests = withoutStandbys(caches.guests.list(namespace), caches.guestMirrors.list(namespace));
-    return agesOf(policy, guests, caches.backups.list(namespace)).map(({ guest, ...times }) => ({
+    return agesOf(policy, guests, caches.backups.list(namespace), clusterClock.wallMs()).map(({ guest, ...times }) => ({
       labels: { namespace, policy: name, guest },
       ...times,
     }));

@@ -12,9 +12,11 @@ import {
   type Guest,
   hasEnded,
   isDamaged,
+  isInFuture,
   isSelected,
   isUnverified,
   MANAGERS,
+  pastMs,
   REFRESH_ANNOTATION,
   VERIFY_ANNOTATION,
 } from "../../crds/index.ts";
@@ -39,12 +41,12 @@ export function planPolicy(world: World, policy: BackupPolicy): Work[] {
   const { lastScheduleTime } = times;
   const problem = problemOf(world, policy, invalid);
   const failed = guests
-    .flatMap((guest) => newest(own(guest).filter(hasEnded)) ?? [])
+    .flatMap((guest) => newest(world, own(guest).filter(hasEnded)) ?? [])
     .filter((each) => each.status?.phase === "Failed");
   const why = problem ?? (failed[0] && failure(failed[0], failed.length));
   const fine = { reason: spec.suspend ? "Suspended" : "Scheduled", message: `it selects ${guests.length} guests` };
   const ready = { type: "Ready", status: why === undefined ? "True" : "False", ...(why ?? fine) } as const;
-  const fresh = freshness(agesOf(policy, guests, world.backups), world.wallMs);
+  const fresh = freshness(agesOf(policy, guests, world.backups, world.wallMs), world.wallMs);
   const wanted = {
     observedGeneration: metadata.generation ?? 0,
     guests: guests.length,
@@ -113,7 +115,7 @@ export function planStore(world: World, store: BackupStore): Work[] {
     const message = "no node that may reach it has an agent; see kubectl quorate nodes";
     return conditionWrites({ type: "Ready", status: "Unknown", reason: "NoNode", message });
   }
-  const lastMs = Date.parse(status.lastVerificationAttemptTime ?? metadata.creationTimestamp ?? "");
+  const lastMs = pastMs(world.wallMs, status.lastVerificationAttemptTime, metadata.creationTimestamp);
   const due = dueAfter(spec.verification, lastMs);
   const requestedMs = Date.parse(metadata.annotations?.[VERIFY_ANNOTATION] ?? "");
   const dueMs = Math.min("dueMs" in due ? due.dueMs : Infinity, requestedMs > lastMs ? requestedMs : Infinity);
@@ -129,6 +131,7 @@ export function planStore(world: World, store: BackupStore): Work[] {
     ],
     own
       .map((each) => each.status?.completionTime ?? timeOf(each))
+      .filter((time) => !isInFuture(time, world.wallMs))
       .toSorted()
       .at(-1),
     world.backups.filter((each) => each.spec.state === "Discarded").map((each) => each.metadata.uid),

@@ -6,6 +6,7 @@ import {
   inPhase,
   isBackupOf,
   MANAGERS,
+  oldestFirst,
   type Restore,
   reachesStore,
 } from "../../crds/index.ts";
@@ -73,6 +74,6 @@ export function timeOf({ metadata, status }: Backup): number {
   return Date.parse(status?.dataTime ?? metadata.creationTimestamp ?? "");
 }
 
-export function newest(backups: readonly Backup[]): Backup | undefined {
-  return backups.toSorted((a, b) => timeOf(a) - timeOf(b)).at(-1);
+export function newest({ wallMs }: World, backups: readonly Backup[]): Backup | undefined {
+  return oldestFirst(backups, timeOf, wallMs).at(-1);
 }

@@ -64,3 +64,17 @@ test("the clone gets the guest's virtual hardware, but not its identity", () => 
   const world = { guests: [{ ...guest, status: { hardware } }, made], failoverTests: [drill()] };
   assert.match(planned(world), /"hardware":{"machineType":"pc-q35-7.2","uuid":"own"}/);
 });
+
+test("a drill dated in the future neither delays the next one, nor counts as fresh, nor runs without a time limit", () => {
+  const ahead = "2026-06-01T00:00:00Z";
+  const scheduled = {
+    ...drill({ schedule: "daily", maxAgeDays: 7 }),
+    metadata: { name: "t", creationTimestamp: "2026-01-01T00:00:00Z" },
+    status: { lastRun: { startTime: ahead, outcome: "Passed" }, lastSuccessTime: ahead },
+  };
+  const said = planned({ guests: [guest], failoverTests: [scheduled], jobs: [], clusters: [], nodes: [] });
+  assert.match(said, /"startTime":"2026-03-10T12:00:30Z"/);
+  assert.match(said, /"reason":"Stale"/);
+  const hanging = planned({ guests: [guest, clone({ state: "Running" })], failoverTests: [drill({}, -86_400)] });
+  assert.match(hanging, /"outcome":"Failed"/);
+});

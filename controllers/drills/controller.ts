@@ -8,6 +8,7 @@ import {
   type Guest,
   hardwareOfCopy,
   MANAGERS,
+  pastMs,
   type RunningDrill,
 } from "../../crds/index.ts";
 import { applyStatus, create, identityOf, patch, remove, rfc3339 } from "../../lib/kube/index.ts";
@@ -59,9 +60,11 @@ export function planDrills(
   const tests = snapshot.failoverTests;
   const running = tests.flatMap(({ status }) => status?.current?.cloneName ?? []);
   // Run one FailoverTest at a time, so that at most one test clone uses resources.
-  const next = running.length > 0 ? undefined : tests.find((test) => dueMs(test) <= wallMs);
+  const next = running.length > 0 ? undefined : tests.find((test) => dueMs(test, wallMs) <= wallMs);
   const left = snapshot.guests.filter((guest) => isClone(guest) && !running.includes(guest.metadata.name));
-  const times = tests.map((test) => (test.status?.current ? deadline(test, test.status.current) : dueMs(test)));
+  const times = tests.map((test) =>
+    test.status?.current ? deadline(test, test.status.current, wallMs) : dueMs(test, wallMs),
+  );
   const works = tests.map((test) => step(test, snapshot, test === next, wallMs));
   return {
     work: apart(...works, ...left.map(removal)),
@@ -96,7 +99,7 @@ function step(test: FailoverTest, snapshot: CacheSnapshot, begins: boolean, wall
     (clone !== undefined && !isClone(clone)
       ? failed("NameTaken", `Guest "${drill.cloneName}" is no clone`)
       : undefined) ??
-    (guest && verdictOf(test, guest, clone, wallMs >= deadline(test, drill)));
+    (guest && verdictOf(test, guest, clone, wallMs >= deadline(test, drill, wallMs)));
   if (verdict !== undefined) return end(test, status, drill, verdict, clone, wallMs);
   if (guest === undefined) return show(test, status, wallMs);
   if (clone !== undefined) return apart(copyHardware(guest, clone), show(test, status, wallMs));
@@ -159,7 +162,7 @@ function end(
 /** Writes a FailoverTest's status. A resourceVersion precondition keeps a test from beginning or ending twice. */
 function show(test: FailoverTest, { nextScheduleTime: _, ...status }: FailoverTestStatus, wallMs: number): Work {
   const { generation = 0, resourceVersion = "" } = test.metadata;
-  const due = scheduled({ ...test, status });
+  const due = scheduled({ ...test, status }, wallMs);
   const findings = [
     readiness(status, "problem" in due ? due.problem : undefined),
     freshness({ ...test, status }, wallMs),
@@ -191,29 +194,29 @@ function readiness({ lastRun }: FailoverTestStatus, problem: string | undefined)
 }
 
 function freshness({ metadata, spec, status }: FailoverTest, wallMs: number): Finding {
-  const ageMs = wallMs - Date.parse(status?.lastSuccessTime ?? metadata.creationTimestamp ?? "");
+  const ageMs = wallMs - pastMs(wallMs, status?.lastSuccessTime, metadata.creationTimestamp);
   const type = "Fresh";
   if (spec.schedule !== undefined && ageMs > spec.maxAgeDays * DAY_MS)
     return { type, status: "False", reason: "Stale", message: `no drill has passed for ${spec.maxAgeDays} days` };
   return { type, status: "True", reason: "NotOverdue", message: "no drill is overdue" };
 }
 
-function scheduled({ metadata, spec: { schedule, timeZone }, status }: FailoverTest) {
+function scheduled({ metadata, spec: { schedule, timeZone }, status }: FailoverTest, wallMs: number) {
   if (schedule === undefined) return { dueMs: Infinity };
-  const last = status?.current?.startTime ?? status?.lastRun?.startTime ?? metadata.creationTimestamp;
-  return dueAfter({ schedule, timeZone }, Date.parse(last ?? ""));
+  const lastMs = pastMs(wallMs, status?.current?.startTime, status?.lastRun?.startTime, metadata.creationTimestamp);
+  return dueAfter({ schedule, timeZone }, lastMs);
 }
 
-function dueMs(test: FailoverTest): number {
+function dueMs(test: FailoverTest, wallMs: number): number {
   const { spec, status } = test;
   const isAsked = spec.runNow !== undefined && spec.runNow !== status?.observedRunNow;
   if (isAsked || (spec.schedule === undefined && status?.lastRun === undefined)) return 0;
-  const due = scheduled(test);
+  const due = scheduled(test, wallMs);
   return "dueMs" in due ? due.dueMs : Infinity;
 }
 
-function deadline({ spec }: FailoverTest, { startTime }: RunningDrill): number {
-  return Date.parse(startTime) + spec.timeoutSeconds * 1000;
+function deadline({ spec }: FailoverTest, { startTime }: RunningDrill, wallMs: number): number {
+  return pastMs(wallMs, startTime) + spec.timeoutSeconds * 1000;
 }
 
 /** Stops a FailoverTest's clone, then deletes its Guest. The agent then destroys the disks. */

@@ -5,6 +5,7 @@ import {
   type GuestMirror,
   isCleared,
   isErased,
+  isInFuture,
   MIRROR_ANNOTATION,
   type ReplicationJob,
   waitsForPeer,
@@ -21,14 +22,16 @@ type Explanation = readonly [reason: string, message: string];
 
 /** A GuestMirror's conditions Ready, Fresh and Diverged. `was` is the stored object; `record` has the new status. */
 export function findingsOf(site: Site, record: GuestMirror, was: GuestMirror): Finding[] {
-  const late = (lateMs(record) ?? Infinity) <= site.wallMs;
+  const late = (lateMs(record, site.wallMs) ?? Infinity) <= site.wallMs;
   const { dataTime, role } = record.status ?? {};
   const stale: Explanation | undefined =
     dataTime === undefined
       ? ["NoCopy", "the first copy is not complete yet"]
-      : late
-        ? ["Stale", `the copy is of ${dataTime}, which is older than the schedule allows`]
-        : undefined;
+      : isInFuture(dataTime, site.wallMs)
+        ? ["Stale", `the copy is dated ${dataTime} by a clock that was ahead, so its age is unknown until the next run`]
+        : late
+          ? ["Stale", `the copy is of ${dataTime}, which is older than the schedule allows`]
+          : undefined;
   const problem = roleProblem(site, record) ?? changeOfRoles(site, record) ?? transferProblem(site, record) ?? stale;
   const well: Explanation =
     role === "Primary" ? ["Mirrored", "the peer has a copy"] : ["Standby", "this site has a copy"];
@@ -40,10 +43,10 @@ export function findingsOf(site: Site, record: GuestMirror, was: GuestMirror): F
 }
 
 /** When the standby's copy becomes overdue, in epoch milliseconds. Undefined without an active schedule. */
-export function lateMs({ metadata, status = {} }: GuestMirror): number | undefined {
+export function lateMs({ metadata, status = {} }: GuestMirror, wallMs: number): number | undefined {
   const { settings: spec, dataTime: lastSyncTime, sent } = status;
   const job = { metadata, spec, status: { lastSyncTime, durationSeconds: (sent?.milliseconds ?? 0) / 1000 } };
-  const seconds = spec && lateFrom(job as unknown as ReplicationJob);
+  const seconds = spec && lateFrom(job as unknown as ReplicationJob, wallMs);
   return seconds && seconds * 1000;
 }
 

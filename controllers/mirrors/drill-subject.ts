@@ -1,5 +1,5 @@
 /** Finds the spec and the copies of a mirrored guest, for a FailoverTest at its standby site. Pure. */
-import { API_VERSION, type Finding, type Guest } from "../../crds/index.ts";
+import { API_VERSION, type Finding, type Guest, pastMs } from "../../crds/index.ts";
 import type { CacheSnapshot } from "../runtime/index.ts";
 import { clusterOf, siteOf } from "./controller.ts";
 import { definitionOrWhy } from "./promoted-definition.ts";
@@ -34,8 +34,6 @@ export function standbyCopy(
   );
   return {
     guest: { apiVersion: API_VERSION, kind: "Guest", metadata: { name }, spec: definition.spec },
-    nodeNames: copies
-      .sort((a, b) => Date.parse(b.dataTime ?? "") - Date.parse(a.dataTime ?? ""))
-      .map((node) => node.name),
+    nodeNames: copies.sort((a, b) => pastMs(wallMs, b.dataTime) - pastMs(wallMs, a.dataTime)).map((node) => node.name),
   };
 }

@@ -1,4 +1,4 @@
-import { findCondition, type GuestMirror } from "../../crds/index.ts";
+import { findCondition, type GuestMirror, isInFuture } from "../../crds/index.ts";
 import type { Clock } from "../../lib/clock.ts";
 import { gauge } from "../../lib/kube/index.ts";
 import { LiveSet } from "../../lib/live-set.ts";
@@ -47,13 +47,19 @@ gauge(
   "quorate_mirror_data_age_seconds",
   "Age of the standby's copy of each mirrored guest. Absent before the first copy.",
   [...LABELS, "role"],
-  ofGuests(({ status }, wallMs) => Math.max(0, (wallMs - Date.parse(status?.dataTime ?? "")) / 1000), true),
+  ofGuests(
+    ({ status }, wallMs) =>
+      isInFuture(status?.dataTime, wallMs)
+        ? Number.NaN
+        : Math.max(0, (wallMs - Date.parse(status?.dataTime ?? "")) / 1000),
+    true,
+  ),
 );
 gauge(
   "quorate_mirror_late_seconds",
   "For how long that copy has been older than its schedule promises.",
   LABELS,
-  ofGuests((record, wallMs) => Math.max(0, (wallMs - (lateMs(record) ?? wallMs)) / 1000)),
+  ofGuests((record, wallMs) => Math.max(0, (wallMs - (lateMs(record, wallMs) ?? wallMs)) / 1000)),
 );
 gauge(
   "quorate_mirror_start_held",

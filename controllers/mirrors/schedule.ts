@@ -1,5 +1,5 @@
 /** Decides when a mirrored guest is sent: by its Mirror's settings, and before a planned promotion. Pure. */
-import type { Guest, GuestMirror, GuestMirrorStatus, MirrorSettings } from "../../crds/index.ts";
+import { type Guest, type GuestMirror, type GuestMirrorStatus, type MirrorSettings, pastMs } from "../../crds/index.ts";
 import { rfc3339 } from "../../lib/kube/index.ts";
 import { dueAfter } from "../../lib/schedule/index.ts";
 import { mirrorOf, type Site } from "./site.ts";
@@ -30,7 +30,7 @@ export function scheduleOf(site: Site, record: GuestMirror, guest: Guest | undef
   const settings = { ...rest, ...(runNow !== undefined && { runNow }), ...(isLeft && { suspend: true }) };
   const isScheduled =
     phase === "Active" && sent?.epoch === epoch && !settings.suspend && settings.intervalSeconds === undefined;
-  const due = isScheduled ? dueAfter(settings, Math.min(Date.parse(sent.dataTime), site.wallMs)) : undefined;
+  const due = isScheduled ? dueAfter(settings, pastMs(site.wallMs, sent.dataTime)) : undefined;
   return {
     mirrorName,
     settings,

@@ -100,7 +100,7 @@ describe("two jobs for one guest and target", () => {
     const jobs = [original, hyphenated(job())];
     assert.match(ready(hyphenated(job()), { guests, jobs }), /^False DuplicateJob: job "web1.n2" already replicates/);
     const duplicate = settled(hyphenated(job()), { guests, jobs });
-    assert.deepEqual([duplicate.status.sourceNodeName, lateFrom(duplicate)], [undefined, undefined]);
+    assert.deepEqual([duplicate.status.sourceNodeName, lateFrom(duplicate, Infinity)], [undefined, undefined]);
     assert.match(ready(duplicate, { guests }), /^True Scheduled: from n2 to n1/);
   });
 

@@ -16,19 +16,24 @@ const at = (time: string) => Date.parse(`2026-${time}Z`) / 1000;
 
 describe("a copy is late", () => {
   it("when the second run after it begins and it is still the newest", () => {
-    assert.equal(lateFrom(job({}, { lastSyncTime: "2026-11-21T12:00:02Z" })), at("11-21T12:30:00"));
+    assert.equal(lateFrom(job({}, { lastSyncTime: "2026-11-21T12:00:02Z" }), Infinity), at("11-21T12:30:00"));
   });
   it("an hour after the next run began, if runs are rare", () => {
     const lastSyncTime = "2026-11-21T03:00:02Z";
-    assert.equal(lateFrom(job({ schedule: "3:00" }, { lastSyncTime })), at("11-22T04:00:00"));
-    assert.equal(lateFrom(job({ schedule: "3:00" }, { lastSyncTime, durationSeconds: 7200 })), at("11-22T09:00:00"));
+    assert.equal(lateFrom(job({ schedule: "3:00" }, { lastSyncTime }), Infinity), at("11-22T04:00:00"));
+    assert.equal(
+      lateFrom(job({ schedule: "3:00" }, { lastSyncTime, durationSeconds: 7200 }), Infinity),
+      at("11-22T09:00:00"),
+    );
   });
   it("counted from the job's creation if it never ran", () => {
-    assert.equal(lateFrom(job({})), at("11-21T10:30:00"));
+    assert.equal(lateFrom(job({}), Infinity), at("11-21T10:30:00"));
+    const misdated = job({}, { lastSyncTime: "2026-12-21T12:00:00Z" });
+    assert.equal(lateFrom(misdated, Date.parse("2026-11-22")), at("11-21T10:30:00"));
   });
   it("never for a job that promises nothing", () => {
-    assert.equal(lateFrom(job({ suspend: true })), undefined);
-    assert.equal(lateFrom(job({ schedule: "nonsense" })), undefined);
+    assert.equal(lateFrom(job({ suspend: true }), Infinity), undefined);
+    assert.equal(lateFrom(job({ schedule: "nonsense" }), Infinity), undefined);
   });
 });
 

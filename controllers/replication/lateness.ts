@@ -1,5 +1,5 @@
 /** Computes when a job's copy becomes overdue. Pure. */
-import { isActiveJob, type ReplicationJob, SHOWN_EVERY_SECONDS } from "../../crds/index.ts";
+import { isActiveJob, pastMs, type ReplicationJob, SHOWN_EVERY_SECONDS } from "../../crds/index.ts";
 import { nextRun, parseSchedule } from "../../lib/schedule/index.ts";
 
 /** The time allowed for a replication run before its copy is overdue. A slow last run extends it (`RUN_FACTOR`). */
@@ -10,10 +10,10 @@ const RUN_FACTOR = 3;
  * When the job's copy becomes overdue, in Unix seconds: when the next replication run should have finished, but no
  * later than the start of the run after it. Undefined if the job is inactive or its schedule is unusable.
  */
-export function lateFrom(job: ReplicationJob): number | undefined {
+export function lateFrom(job: ReplicationJob, wallMs: number): number | undefined {
   const { metadata, spec, status } = job;
   if (!isActiveJob(job)) return undefined;
-  const copied = Date.parse(status?.lastSyncTime ?? metadata.creationTimestamp ?? "") / 1000;
+  const copied = pastMs(wallMs, status?.lastSyncTime, metadata.creationTimestamp) / 1000;
   if (Number.isNaN(copied)) return undefined;
   if (spec.intervalSeconds !== undefined)
     return copied + 2 * (spec.intervalSeconds + SHOWN_EVERY_SECONDS) + RUN_FACTOR * (status?.durationSeconds ?? 0);

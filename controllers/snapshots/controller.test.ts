@@ -63,6 +63,15 @@ test("missed runs cause one snapshot, and lost or local snapshots do not expire 
     said.map((one) => /"name":"([^"]+)"/.exec(one)?.[1]),
     ["web1.p.20260310-1200", "old"],
   );
+  const afterWrongClock = writes({
+    guestSnapshots: [made("old", 7, "True"), made("good", 6, "True"), made("future", -720, "True")],
+    snapshotPolicies: [{ ...policy, status: { lastScheduleTime: ago(-720 * 3600) } }],
+  }).filter((one) => /"(create|delete)"/.test(one));
+  assert.deepEqual(
+    afterWrongClock.map((one) => /"name":"([^"]+)"/.exec(one)?.[1]),
+    ["web1.p.20260310-1200", "old"],
+    "a snapshot dated in the future neither serves a run nor displaces a good one",
+  );
   const expiresAfterRestore = (status, hours) => {
     const conditions = [{ type: "StoreWentBack", status, lastTransitionTime: ago(hours * 3600) }];
     const clusters = [{ metadata: { name: "lab" }, status: { conditions } }];
@@ -82,7 +91,7 @@ test("a retention keeps the newest of each period, in its time zone", () => {
     "2025-12-31T10:00Z",
   ];
   const kept = (rules: object, zone?: string) =>
-    [...retained(times, Date.parse, rules, zone)].map((one) => times.indexOf(one));
+    [...retained(times, Date.parse, rules, zone, NOW)].map((one) => times.indexOf(one));
   assert.deepEqual(kept({}), [0]);
   assert.deepEqual(kept({ daily: 2 }), [0, 2]);
   assert.deepEqual(kept({ daily: 2 }, "Europe/Vienna"), [0, 1]);

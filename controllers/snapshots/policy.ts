@@ -11,6 +11,7 @@ import {
   isSelected,
   MANAGERS,
   POLICY_LABEL,
+  pastMs,
   retained,
   SNAPSHOT_POLICIES,
   type SnapshotPolicy,
@@ -40,12 +41,12 @@ export function planPolicy(
   const isDue = dueMs !== undefined;
   // Create no GuestSnapshot while an earlier one is pending, so that they do not pile up for an unavailable guest.
   const isServed = (one: GuestSnapshot) =>
-    one.status?.snapshotName === undefined || (isDue && Date.parse(one.metadata.creationTimestamp ?? "") >= dueMs);
+    one.status?.snapshotName === undefined || (isDue && pastMs(wallMs, one.metadata.creationTimestamp) >= dueMs);
   const asked = isDue
     ? guests.filter((guest) => !ownOf(guest).some(isServed)).map((guest) => ask(policy, guest, wallMs))
     : [];
   const expired = (isActive ? guests : [])
-    .flatMap((guest) => beyondRetention(policy, ownOf(guest)))
+    .flatMap((guest) => beyondRetention(policy, ownOf(guest), wallMs))
     .filter((one) => !isKeptAfterRestore(cluster, timeOf(one), wallMs));
   const ready = readiness(policy, problem, guests.flatMap(ownOf));
   const wanted = {
@@ -74,13 +75,13 @@ function ask({ metadata: { name: policy, namespace = "" } }: SnapshotPolicy, gue
 const timeOf = ({ status }: GuestSnapshot) => Date.parse(status?.creationTime ?? "");
 
 /** The snapshots that the policy's retention deletes. Only Ready ones count, so a failed one displaces no good one. */
-function beyondRetention({ spec }: SnapshotPolicy, own: readonly GuestSnapshot[]): GuestSnapshot[] {
+function beyondRetention({ spec }: SnapshotPolicy, own: readonly GuestSnapshot[], wallMs: number): GuestSnapshot[] {
   const good = own.filter((one) => findCondition(one, "Ready")?.status === "True");
   // Apply the retention rules separately to the replicated snapshots. Otherwise, while replication lags, pruning could
   // delete every snapshot that exists on another node.
   const copied = good.filter((one) => findCondition(one, "Replicated")?.status === "True");
   const kept = new Set(
-    [good, copied].flatMap((candidates) => [...retained(candidates, timeOf, spec.retention, spec.timeZone)]),
+    [good, copied].flatMap((candidates) => [...retained(candidates, timeOf, spec.retention, spec.timeZone, wallMs)]),
   );
   return good.filter((one) => !kept.has(one) && one.status?.restore?.state !== "Running");
 }

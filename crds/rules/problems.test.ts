@@ -94,10 +94,11 @@ it("a failed manual backup is a problem until a later backup of its guest comple
     spec: { guestName: "web1", ...spec },
     status: { phase, conditions: [{ type: "Ready", status: phase === "Completed" ? "True" : "False" }], ...status },
   });
-  const keys = (...backups) => findProblems(backups, NOW).map(({ key }) => key);
+  const keys = (...backups) => findProblems(backups, NOW + 4 * 3_600_000).map(({ key }) => key);
   const unrelated = [
     backup("Running", 3),
     backup("Completed", 1),
+    backup("Completed", 9),
     backup("Completed", 3, {}, { dataTime: TIME }),
     backup("Completed", 3, { guestName: "db1" }),
     backup("Completed", 3, {}, { origin: "west" }),

@@ -15,6 +15,7 @@ import type {
 import { withoutStandbys } from "./mirror-holds.ts";
 import { ADVICE, type Advice } from "./problem-advice.ts";
 import { IN_SYNC, SYNC_REASONS } from "./sync.ts";
+import { pastMs } from "./wrong-clock.ts";
 
 export interface Problem {
   /** A stable identifier for as long as the problem lasts. */
@@ -81,7 +82,7 @@ const [STALE_MS, HANGS_MS] = [900_000, 600_000];
 
 /** The problems that the conditions of a cluster's objects show, in the order of the objects. */
 export function findProblems(objects: readonly Subject[], nowMs: number): Problem[] {
-  const failed = failedManualBackups(objects.filter(({ kind }) => kind === "Backup") as Backup[]);
+  const failed = failedManualBackups(objects.filter(({ kind }) => kind === "Backup") as Backup[], nowMs);
   const standbys = standbysAmong(objects);
   const found = objects.flatMap((object) => {
     const { kind, metadata } = object;
@@ -105,7 +106,7 @@ export function findIncidents(
   nowMs: number,
 ): Problem[] {
   const incident = (type: string, name: string, time: string, cause: string, isOver: boolean): Problem[] =>
-    isOver && !(nowMs - Date.parse(time) < RECENT_MS)
+    isOver && !(nowMs - pastMs(nowMs, time) < RECENT_MS)
       ? []
       : [{ ...problem(type, name, cause, []), key: `${type}/${name}/${time}`, isOver }];
   const fences = nodes.flatMap(({ metadata: { name }, status = {} }) => {
@@ -256,8 +257,8 @@ function overdueVerification(object: Subject, nowMs: number): Finding[] {
 }
 
 /** Failed manual Backups with no later successful backup of the guest. A BackupPolicy reports its own failures. */
-function failedManualBackups(backups: readonly Backup[]): ReadonlySet<Subject> {
-  const timeOf = ({ metadata, status }: Backup) => Date.parse(status?.dataTime ?? metadata.creationTimestamp ?? "");
+function failedManualBackups(backups: readonly Backup[], nowMs: number): ReadonlySet<Subject> {
+  const timeOf = ({ metadata, status }: Backup) => pastMs(nowMs, status?.dataTime ?? metadata.creationTimestamp);
   const completed = backups.filter(({ status }) => status?.phase === "Completed" && status.origin === undefined);
   const isReplaced = (failed: Backup) =>
     completed.some((each) => each.spec.guestName === failed.spec.guestName && timeOf(each) >= timeOf(failed));

@@ -7,6 +7,7 @@ import {
   DISK_INVENTORIES,
   findCondition,
   hasEnded,
+  pastMs,
   REFRESH_ANNOTATION,
   RESTORES,
   type Restore,
@@ -128,7 +129,7 @@ async function verify(at: Connection, name: string, flags: WaitFlags): Promise<v
   print(`${name}: verification requested; its condition Verified will have the result\n`);
   if (!flags.wait) return;
   const verified = await waitForObject(at, { type: BACKUP_STORES, name }, waiterOf(flags), (store, report) => {
-    const attemptMs = Date.parse(store.status?.lastVerificationAttemptTime ?? "");
+    const attemptMs = pastMs(clock.wallMs(), store.status?.lastVerificationAttemptTime);
     if (attemptMs >= Date.parse(requested)) return findCondition(store, "Verified");
     const ready = findCondition(store, "Ready");
     report(`${name}: ${ready?.status === "False" ? ready.message : "verifying"}`);

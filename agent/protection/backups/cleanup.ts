@@ -8,6 +8,7 @@ import {
   findCondition,
   isDamaged,
   isUnverified,
+  pastMs,
   stableUid,
 } from "../../../crds/index.ts";
 import { classify, QuorateError } from "../../../lib/errors.ts";
@@ -42,8 +43,10 @@ export async function cleanUp(
   if (!(await parts.requests.isSettled())) throw new QuorateError("StoreLocked", "etcd may have been restored");
   const objects = await objectsOf(parts, store);
   const ids = await unwantedIds(parts, store, { stored, objects, isPaused });
-  const { lastPruneTime = store.metadata.creationTimestamp, lastPruneAttemptTime = lastPruneTime } = store.status ?? {};
-  const isDayOver = parts.clock.wallMs() - Date.parse(lastPruneAttemptTime ?? "") > PRUNE_MS;
+  const { lastPruneTime, lastPruneAttemptTime } = store.status ?? {};
+  const wallMs = parts.clock.wallMs();
+  const isDayOver =
+    wallMs - pastMs(wallMs, lastPruneAttemptTime, lastPruneTime, store.metadata.creationTimestamp) > PRUNE_MS;
   const hasDiscards = objects.some(({ spec, status }) => spec.state === "Discarded" && ids.includes(status?.id ?? ""));
   const isPruneDue = !isPaused && (isDayOver || hasDiscards);
   if (!isDayOver && findCondition(store, "Pruned")?.reason === "RemovalRefused") return;

@@ -12,7 +12,6 @@ import { FILES_FORMAT, FORMAT, type StoredBackup } from "./format.ts";
 
 /** The age at which an incomplete backup is removed. Before that, another cluster may still be writing it. */
 const ABANDONED_MS = 7 * 86_400_000;
-const CLOCK_SLACK_MS = 300_000;
 
 export interface StoreContent {
   /** The backups of one cluster in one store. */
@@ -40,14 +39,11 @@ export function expired({
   const ended = new Set(objects.filter(hasEnded).map(({ metadata }) => metadata.name));
   const known = stored.filter(({ format }) => format === FORMAT || format === FILES_FORMAT);
   const untouched = known.filter(({ isRewritten }) => !isRewritten);
-  // Ignore backups dated in the future: retention would keep them as the newest, and expire truly recent ones.
-  const good = untouched.filter(
-    ({ id, isComplete, timeMs }) => isComplete && !discarded.has(id) && timeMs < wallMs + CLOCK_SLACK_MS,
-  );
+  const good = untouched.filter(({ id, isComplete }) => isComplete && !discarded.has(id));
   const old = (isPaused ? [] : policies).flatMap(({ metadata, spec: { retention, timeZone } }) => {
     const own = good.filter(({ policy, uid }) => policy === metadata.name && guests.has(uid));
     return [...Map.groupBy(own, ({ guest, uid }) => `${guest} ${uid}`).values()].flatMap((guestBackups) => {
-      const kept = retention && retained(guestBackups, ({ timeMs }) => timeMs, retention, timeZone);
+      const kept = retention && retained(guestBackups, ({ timeMs }) => timeMs, retention, timeZone, wallMs);
       return guestBackups.filter(
         (each) => kept?.has(each) === false && !isKeptAfterRestore(cluster, each.timeMs, wallMs),
       );

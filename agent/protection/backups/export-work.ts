@@ -7,6 +7,7 @@ import {
   type BackupStore,
   exportObjects,
   exportText,
+  isInFuture,
   isKeptAfterRestore,
 } from "../../../crds/index.ts";
 import { classify } from "../../../lib/errors.ts";
@@ -23,7 +24,10 @@ export async function exportIfDue(parts: BackupParts, store: BackupStore, reposi
   const { client, namespace, caches, clock } = parts;
   const cluster = clusterUidOf(parts);
   const runs = (await policiesOf(parts, store)).flatMap(({ status }) => status?.lastScheduleTime ?? []);
-  const lastRun = runs.toSorted().at(-1);
+  const lastRun = runs
+    .filter((time) => !isInFuture(time, clock.wallMs()))
+    .toSorted()
+    .at(-1);
   // Do not export before the Cluster has adopted its hosts: a disaster recovery may still be recreating objects.
   if (cluster === undefined || !caches.isAdopted()) return;
   if (lastRun === undefined || lastRun === store.status?.exportedScheduleTime) return;

@@ -10,7 +10,6 @@ import type { Restic } from "./restic.ts";
 const TAG = "quorate-export";
 const FORMAT = "format=1";
 export const EXPORT_FILE = "export.yaml";
-const CLOCK_SLACK_MS = 300_000;
 
 export interface StoredExport {
   readonly id: string;
@@ -64,10 +63,9 @@ export function expiredExports(
   wallMs: number,
 ): StoredExport[] {
   if (policies.length === 0) return [];
-  // Ignore exports dated in the future: retention would keep them as the newest, and expire truly recent ones.
-  const own = stored.filter((each) => each.cluster === cluster && each.timeMs < wallMs + CLOCK_SLACK_MS);
+  const own = stored.filter((each) => each.cluster === cluster);
   const kept = policies.map(({ spec: { retention, timeZone } }) =>
-    retention === undefined ? new Set(own) : retained(own, ({ timeMs }) => timeMs, retention, timeZone),
+    retention === undefined ? new Set(own) : retained(own, ({ timeMs }) => timeMs, retention, timeZone, wallMs),
   );
-  return own.slice(0, -1).filter((each) => kept.every((set) => !set.has(each)));
+  return own.filter((each) => kept.every((set) => !set.has(each)));
 }

@@ -1,3 +1,4 @@
+import { oldestFirst } from "../../../crds/index.ts";
 import { QuorateError } from "../../../lib/errors.ts";
 import { pourPieces } from "../../host/index.ts";
 import { loadFiles } from "./files.ts";
@@ -29,12 +30,15 @@ export interface WantedBackup {
   readonly namespace: string;
   /** Without `id`, the guest's newest backup that passes this filter is used. */
   readonly accepts?: (backup: StoredBackup) => boolean;
+  /** Without `id`, the current time, so that a backup dated in the future does not count as the newest. */
+  readonly wallMs?: number;
 }
 
 /** Finds a complete backup in the repository, and reads its `backup.json`. @throws QuorateError BackupNotFound */
 export async function openBackup(restic: Restic, wanted: WantedBackup): Promise<OpenBackup> {
-  const { id, guest, accepts = () => true } = wanted;
-  const found = (await restic.list(id === undefined ? wanted : undefined)).findLast(
+  const { id, guest, accepts = () => true, wallMs = Infinity } = wanted;
+  const stored = await restic.list(id === undefined ? wanted : undefined);
+  const found = oldestFirst(stored, ({ timeMs }) => timeMs, wallMs).findLast(
     (each) => each.isComplete && (id === undefined ? accepts(each) : each.id.startsWith(id)),
   );
   if (found !== undefined) return { ...found, index: parseIndex(await restic.read(found.id, INDEX_FILE), found.id) };

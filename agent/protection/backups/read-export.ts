@@ -1,7 +1,8 @@
 /** `quorate read-export`: prints a cluster's saved objects from a backup store. Read-only; needs no API server. */
 import { randomUUID } from "node:crypto";
 import { text } from "node:stream/consumers";
-import type { BackupStore } from "../../../crds/index.ts";
+import { type BackupStore, oldestFirst } from "../../../crds/index.ts";
+import { systemClock } from "../../../lib/clock.ts";
 import { classify, QuorateError } from "../../../lib/errors.ts";
 import { rfc3339 } from "../../../lib/kube/index.ts";
 import { type Host, ownRelease, podHost } from "../../host/index.ts";
@@ -61,7 +62,9 @@ export function newestExport(
   const access = { host, program, store, secret, holder: "quorate", signal: AbortSignal.timeout(TIMEOUT_MS) };
   return withRepository(access, async (repository) => {
     const stored = await repository.exports(namespace);
-    const found = stored.findLast(({ timeMs }) => timeMs < beforeMs);
+    const found = oldestFirst(stored, ({ timeMs }) => timeMs, systemClock.wallMs()).findLast(
+      ({ timeMs }) => timeMs < beforeMs,
+    );
     if (found === undefined) {
       const remedy =
         stored[0] === undefined

@@ -339,7 +339,7 @@ function wantedBackup(
   { metadata }: Guest,
   { id, guestName = metadata.name }: Source,
 ): WantedBackup {
-  const wanted = { id, guest: guestName, namespace: parts.namespace };
+  const wanted = { id, guest: guestName, namespace: parts.namespace, wallMs: parts.clock.wallMs() };
   const original = guestName === metadata.name ? undefined : parts.caches.guest(guestName);
   if (original === undefined) return wanted;
   const isDrill = metadata.labels?.[DRILL_LABEL] !== undefined;

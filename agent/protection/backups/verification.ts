@@ -6,6 +6,7 @@ import {
   findCondition,
   inheritedPauseOf,
   isDamaged,
+  isInFuture,
   isUnverified,
 } from "../../../crds/index.ts";
 import { classify, type QuorateError } from "../../../lib/errors.ts";
@@ -23,7 +24,9 @@ const EXPORT_AGAIN = { exportedScheduleTime: null };
 
 export async function verifyIfDue(parts: BackupParts, store: BackupStore, repository: Repository): Promise<void> {
   const { nextVerificationTime: next = "", lastVerificationAttemptTime: last = "" } = store.status ?? {};
-  if (!isUnverified(store) && !(Date.parse(next) <= parts.clock.wallMs() && last < next)) return;
+  const wallMs = parts.clock.wallMs();
+  const isDue = Date.parse(next) <= wallMs && (last < next || isInFuture(last, wallMs));
+  if (!isUnverified(store) && !isDue) return;
   const subset = subsetOf(store);
   // Reading all backup data is slow, so first run a structure-only `restic check`, which often finds the damage.
   const damage = (subset === "all" ? await repository.check("none") : undefined) ?? (await repository.check(subset));

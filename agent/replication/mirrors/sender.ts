@@ -6,6 +6,7 @@ import {
   type GuestMirrorStatus,
   type MirrorRun,
   nodeOfDisk,
+  pastMs,
   syncInForce,
 } from "../../../crds/index.ts";
 import { QuorateError } from "../../../lib/errors.ts";
@@ -184,7 +185,7 @@ export class Sender {
         ? "Interval"
         : undefined;
     const nextMs = Date.parse(nextSyncTime ?? "");
-    const isUsed = recent?.nextSyncTime === nextSyncTime || Date.parse(sent.dataTime) >= nextMs;
+    const isUsed = recent?.nextSyncTime === nextSyncTime || pastMs(clock.wallMs(), sent.dataTime) >= nextMs;
     return nextMs <= clock.wallMs() && !isUsed ? "Schedule" : undefined;
   }
 

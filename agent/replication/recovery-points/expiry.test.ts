@@ -22,6 +22,7 @@ test("the warning comes a day before the age is reached", () => {
 test("the oldest expire until the rest fit, ignoring those that are exempt or could never fit", () => {
   assert.deepEqual(excess({ a: [3, 10], b: [2, 50], c: [1, 50] }), { a: "TooLarge" });
   assert.deepEqual(excess({ a: [3, 50], b: [2, 90, true], c: [1, 101] }), { c: "TooLarge" });
+  assert.deepEqual(excess({ future: [-30, 60], recent: [1, 60] }), { future: "TooLarge" });
 });
 
 const LIMITS = { maxAgeDays: 14, maxPoolPercent: 10 };

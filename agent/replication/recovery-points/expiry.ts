@@ -1,5 +1,5 @@
 /** Decides which recovery points of a storage exceed the limits on age and size. Pure. */
-import type { RecoveryPointLimits } from "../../../crds/index.ts";
+import { oldestFirst, type RecoveryPointLimits } from "../../../crds/index.ts";
 import type { StoredRecoveryPoint } from "../../storage/drivers/index.ts";
 
 const DAY_MS = 86_400_000;
@@ -52,7 +52,8 @@ export function inExcess(
   const excess = new Map<string, Excess>();
   const share = (poolBytes * limits.maxPoolPercent) / 100;
   let used = 0;
-  for (const point of recoveryPoints.filter(({ isExempt }) => !isExempt).sort((a, b) => b.keptAt - a.keptAt)) {
+  const candidates = recoveryPoints.filter(({ isExempt }) => !isExempt);
+  for (const point of oldestFirst(candidates, ({ keptAt }) => keptAt, wallMs).reverse()) {
     const isWeighed = !mayHoldLostWrites(point);
     // Do not count a recovery point that alone exceeds `maxPoolPercent`, or all older ones would expire with it.
     if (isWeighed && point.bytes <= share) used += point.bytes;

@@ -1,4 +1,4 @@
-import { BACKUPS, type Backup, bytesOf, type Guest } from "../../../crds/index.ts";
+import { BACKUPS, type Backup, bytesOf, type Guest, isInFuture } from "../../../crds/index.ts";
 import type { GuestReport, JobReport } from "../../reports/status.ts";
 import { bytes } from "../../shared/age.ts";
 import { tagsOf } from "../../shared/tags.ts";
@@ -30,7 +30,9 @@ export async function guestRows(scene: Scene, only: (guest: GuestReport) => bool
   const backups = Map.groupBy((await all(scene, BACKUPS)).filter(isRestorable), ({ spec }) => spec.guestName);
   return scene.status.guests
     .filter(only)
-    .map((report) => rowOf(report, guests.get(report.name), jobs.get(report.name), backups.get(report.name)))
+    .map((report) =>
+      rowOf(scene.cluster.nowMs, report, guests.get(report.name), jobs.get(report.name), backups.get(report.name)),
+    )
     .sort((a, b) => byNumber(a.name, b.name));
 }
 
@@ -45,12 +47,17 @@ export function isElsewhere({ sourceNodeName, targetNodeName }: JobReport): bool
 }
 
 function rowOf(
+  nowMs: number,
   report: GuestReport,
   guest?: Guest,
   jobs: readonly JobReport[] = [],
   backups: readonly Backup[] = [],
 ): GuestRow {
-  const newest = (times: readonly (string | undefined)[]) => times.filter(Boolean).sort().at(-1);
+  const newest = (times: readonly (string | undefined)[]) =>
+    times
+      .filter((time) => time && !isInFuture(time, nowMs))
+      .sort()
+      .at(-1);
   const copies = jobs.filter((job) => isElsewhere(job) && job.targetNodeName !== report.nodeName);
   const { cpu, memory } = guest?.spec.resources ?? {};
   return {
