@@ -1,4 +1,4 @@
-import type { EventRecorder } from "../lib/kube/index.ts";
+import type { EventRecorder, KubeApi } from "../lib/kube/index.ts";
 import type { NodeCaches } from "./caches.ts";
 import type { NodeAgentOptions } from "./options.ts";
 import type { GuestLocks } from "./runtime/index.ts";
@@ -7,6 +7,8 @@ import type { Storages } from "./storage/drivers/index.ts";
 /** The identity and the services that all parts of an agent share. A part is `new Part(context, collaborators)`. */
 export interface NodeContext
   extends Pick<NodeAgentOptions, "node" | "namespace" | "host" | "client" | "clock" | "log" | "random"> {
+  /** Reads the Secrets of the cluster, and the ConfigMaps that its guests name. `client` may lack that right. */
+  readonly secrets: Pick<KubeApi, "get">;
   readonly caches: NodeCaches;
   readonly events: EventRecorder;
   readonly locks: GuestLocks;

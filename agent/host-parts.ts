@@ -4,6 +4,7 @@ import { guestsByVmid } from "../crds/index.ts";
 import { EventRecorder } from "../lib/kube/index.ts";
 import type { NodeCaches } from "./caches.ts";
 import { CorosyncObserver } from "./cluster/corosync/index.ts";
+import { podSecretReader } from "./cluster/identity/index.ts";
 import { QDevice } from "./cluster/qdevice/index.ts";
 import { ResetWatch } from "./cluster/status/index.ts";
 import type { NodeContext } from "./context.ts";
@@ -34,7 +35,7 @@ export interface LrmHooks {
  * @param storageDrivers replaces the real drivers on a simulated host
  */
 export function nodeContext(
-  { node, namespace, host, client, clock, log, random }: NodeAgentOptions,
+  { node, namespace, mode, host, client, clock, log, random }: NodeAgentOptions,
   caches: NodeCaches,
   storageDrivers?: Readonly<Record<string, OpenStorage>>,
 ): NodeContext {
@@ -52,7 +53,8 @@ export function nodeContext(
     },
     drivers: storageDrivers,
   });
-  return { node, namespace, host, client, clock, log, random, caches, events, locks, storages };
+  const secrets = mode === "DaemonSet" ? podSecretReader(client, namespace, node) : client;
+  return { node, namespace, host, client, secrets, clock, log, random, caches, events, locks, storages };
 }
 
 export type HostParts = ReturnType<typeof hostParts>;

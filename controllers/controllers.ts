@@ -5,13 +5,13 @@ import type { Logger } from "../lib/log.ts";
 import { hostClock } from "../lib/remote-clock.ts";
 import { backupsController, showBackups } from "./backups/index.ts";
 import { authorityController, certificateController } from "./certificates/index.ts";
-import { cloudInitController } from "./cloud-init/index.ts";
 import { consoleController } from "./console/index.ts";
 import { controlPlaneController } from "./control-plane/index.ts";
 import { runDrain } from "./drain/index.ts";
 import { drillsController, showDrills } from "./drills/index.ts";
 import { guestsController, ledgersController, templatesController } from "./guests/index.ts";
 import { Crm, unattendedController } from "./ha/index.ts";
+import { hostKeysController, runHostAccess } from "./host-access/index.ts";
 import { imagesController } from "./images/index.ts";
 import { membershipController } from "./membership/index.ts";
 import { mirrorsController, showMirrors } from "./mirrors/index.ts";
@@ -62,6 +62,7 @@ export type ControllerName =
   | "drain"
   | "snapshots"
   | "notifications"
+  | "host-access"
   | "images";
 
 const ALL: readonly ControllerName[] = [
@@ -80,6 +81,7 @@ const ALL: readonly ControllerName[] = [
   "drain",
   "snapshots",
   "notifications",
+  "host-access",
   "images",
 ];
 
@@ -130,7 +132,9 @@ export class Controllers {
       jobs: () => this.#caches.jobs.list().filter((job) => !this.#isOfStandby(job)),
     });
     const running = await Promise.all([
-      ...(only.includes("membership") ? [runController(membershipController(parts), parts)] : []),
+      ...(only.includes("membership")
+        ? [runController(membershipController(parts), parts), runController(hostKeysController(parts), parts)]
+        : []),
       ...(only.includes("guests")
         ? [runController(guestsController(client), parts), runController(templatesController(), parts)]
         : []),
@@ -138,9 +142,8 @@ export class Controllers {
       ...(only.includes("storages") ? [runController(storagesController(), parts)] : []),
       ...(only.includes("resilience") ? [runController(resilienceController(), parts)] : []),
       ...(only.includes("control-plane") ? [runController(controlPlaneController(client), parts)] : []),
-      ...(only.includes("images")
-        ? [runController(imagesController(), parts), runController(cloudInitController(parts), parts)]
-        : []),
+      ...(only.includes("images") ? [runController(imagesController(), parts)] : []),
+      ...(only.includes("host-access") ? runHostAccess(parts) : []),
       ...(only.includes("backups") ? [runController(backupsController(), parts)] : []),
       ...(only.includes("mirrors") ? [runController(mirrorsController(client), parts)] : []),
       ...(only.includes("console") ? [runController(consoleController(client), parts)] : []),

@@ -39,6 +39,8 @@ export { CLUSTER_NAMESPACE_LABEL, HOST_ASSIGNED } from "./host-label.ts";
 export {
   AUTHORITIES,
   COROSYNC_KEYS,
+  hostAccountOf,
+  hostKeysOf,
   IDENTITY_PASSWORD,
   KEYS_NAMESPACE,
   nextKeyOf,

@@ -3,8 +3,18 @@
  * cluster's namespace does not expose them (docs/internals/design-notes.md).
  */
 
-/** The Secret with each cluster's corosync key (keyed by namespace) and QDevice credentials. Agents can read it. */
+/** The Secret with each cluster's corosync key (keyed by namespace) and QDevice credentials. For the controllers only. */
 export const COROSYNC_KEYS = "quorate-corosync-keys";
+
+/** The Secret with a copy of one cluster's entries of COROSYNC_KEYS, which its hosts can read. */
+export function hostKeysOf(namespace: string): string {
+  return `quorate-keys.${namespace}`;
+}
+
+/** The ServiceAccount as which an agent in a pod reads Secrets. Namespaces have no dots, so the name is unambiguous. */
+export function hostAccountOf(namespace: string, node: string): string {
+  return `quorate-host.${namespace}.${node}`;
+}
 
 /**
  * The Secret with the certificate authority of every cluster, under `<namespace>.crt` and `<namespace>.key`. For the

@@ -46,6 +46,7 @@ export const MANAGERS = {
   templates: "quorate-templates",
   backups: "quorate-backups",
   cloudInit: "quorate-cloud-init",
+  hostAccess: "quorate-host-access",
   console: "quorate-console",
   snapshots: "quorate-snapshots",
   drills: "quorate-drills",

@@ -233,6 +233,7 @@ const REASONS = {
     "NoAnswer",
     "NoAuthority",
     "NoCommonProtocol",
+    "NoHostAccount",
     "NoVmid",
     "NodeNotQuorate",
     "NotFound",

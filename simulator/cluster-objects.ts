@@ -23,6 +23,7 @@ import {
   type HAPolicy,
   type HAResource,
   type HARule,
+  hostKeysOf,
   MANAGERS,
   REPLICATION_JOBS,
   REPLICATION_POLICIES,
@@ -272,6 +273,8 @@ export async function beginCluster(client: KubeApi, scenario: Scenario): Promise
   }
   const keys = { [NAMESPACE]: AUTHKEY.toString("base64") };
   await client.create(SECRETS, { metadata: { namespace: RELEASE, name: COROSYNC_KEYS }, type: "Opaque", data: keys });
+  const copy = { metadata: { namespace: RELEASE, name: hostKeysOf(NAMESPACE) }, type: "Opaque", data: keys };
+  await client.apply(SECRETS, copy, { fieldManager: MANAGERS.hostAccess });
   const cluster = await client.get(CLUSTERS, { namespace: NAMESPACE, name: CLUSTER });
   const config = corosyncConfig(scenario);
   const published = {

@@ -12,16 +12,17 @@ import { applyAccess, RELEASE_NAMESPACE } from "./testing.ts";
  * Which users may do what with the objects that decide what runs on hosts. The roles view, edit, admin, quorate-view,
  * quorate-operator and quorate-admin are bound in the cluster's namespace; `pod` is the default service account there;
  * `root` is cluster-admin. "write" is an update or a patch, whichever is let through. "operate" changes the one field
- * for the daily work. "-" is a refusal.
+ * for the daily work. "-" is a refusal. The controllers do not run here, so no host has been granted a Secret.
  */
 const TABLE = `
                                         | view edit admin q-view q-operator q-admin | agent:n1 agent:n2 unit:n1 | controllers | pod root
-read    the corosync keys               | -    -    -     -      -          -       | yes      yes      yes     | yes         | -   yes
+read    the corosync keys               | -    -    -     -      -          -       | -        -        -       | yes         | -   yes
 write   the corosync keys               | -    -    -     -      -          -       | -        -        -       | yes         | -   yes
 delete  the corosync keys               | -    -    -     -      -          -       | -        -        -       | -           | -   yes
 read    the keys of the authorities     | -    -    -     -      -          -       | -        -        -       | yes         | -   yes
 write   the keys of the authorities     | -    -    -     -      -          -       | -        -        -       | yes         | -   yes
-read    the passwords of fence devices  | -    yes  yes   -      -          -       | yes      yes      yes     | -           | -   yes
+delete  the keys of the authorities     | -    -    -     -      -          -       | -        -        -       | -           | -   yes
+read    the passwords of fence devices  | -    yes  yes   -      -          -       | -        -        -       | -           | -   yes
 write   the passwords of fence devices  | -    yes  yes   -      -          -       | -        -        -       | -           | -   yes
 create  a key in the old place          | -    -    -     -      -          -       | -        -        -       | -           | -   -
 create  an authority in the old place   | -    -    -     -      -          -       | -        -        -       | -           | -   -

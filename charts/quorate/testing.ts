@@ -1,7 +1,8 @@
 /** Test clients with exactly the permissions of the chart's roles, so that tests reveal a missing RBAC rule. */
 import { execFile } from "node:child_process";
+import { readFileSync, writeFileSync } from "node:fs";
 import { promisify } from "node:util";
-import { loadAll } from "js-yaml";
+import { load, loadAll } from "js-yaml";
 import { ensureBinaries, SHORT_LIVED_GO } from "../../e2e/tools/index.ts";
 import { KubeClient } from "../../lib/kube/index.ts";
 import { borrowControlPlane, type ControlPlane, kindsEstablished } from "../../lib/kube/testing/control-plane/index.ts";
@@ -24,6 +25,38 @@ export async function agentClient(controlPlane: ControlPlane, namespace: string,
   await applyRoles(controlPlane);
   const user = { name: `quorate:agent:${namespace}:${node}`, groups: ["quorate:agents"] };
   return KubeClient.fromKubeconfig(await controlPlane.kubeconfigFor(user));
+}
+
+/** A client with the real token of an agent's pod. Creates the pod and its Node. */
+export async function agentPodClient(controlPlane: ControlPlane, node: string): Promise<KubeClient> {
+  const pod = {
+    apiVersion: "v1",
+    kind: "Pod",
+    metadata: { name: `agent-${node}`, namespace: RELEASE_NAMESPACE },
+    spec: { nodeName: node, serviceAccountName: "quorate-agent", containers: [{ name: "agent", image: "none" }] },
+  };
+  const host = { apiVersion: "v1", kind: "Node", metadata: { name: node } };
+  await controlPlane.kubectl(["apply", "-f", "-"], {
+    input: JSON.stringify({ apiVersion: "v1", kind: "List", items: [host, pod] }),
+  });
+  const bound = ["--bound-object-kind=Pod", `--bound-object-name=${pod.metadata.name}`];
+  const { stdout } = await controlPlane.kubectl([
+    "create",
+    "token",
+    "quorate-agent",
+    "-n",
+    RELEASE_NAMESPACE,
+    ...bound,
+  ]);
+  const config = load(readFileSync(controlPlane.kubeconfig, "utf8")) as {
+    users: { user: object }[];
+    contexts: { context: { namespace?: string } }[];
+  };
+  for (const each of config.users) each.user = { token: stdout.trim() };
+  for (const { context } of config.contexts) context.namespace = RELEASE_NAMESPACE;
+  const path = `${controlPlane.kubeconfig}.${node}`;
+  writeFileSync(path, JSON.stringify(config), { mode: 0o600 });
+  return KubeClient.fromKubeconfig(path);
 }
 
 function applyRoles(controlPlane: ControlPlane): Promise<void> {

@@ -1,10 +1,9 @@
 import assert from "node:assert/strict";
 import { webcrypto, X509Certificate } from "node:crypto";
-import { readFileSync, writeFileSync } from "node:fs";
 import { after, before, describe, it } from "node:test";
 import "reflect-metadata";
 import * as x509 from "@peculiar/x509";
-import { agentClient, controllersClient } from "../../charts/quorate/testing.ts";
+import { agentClient, agentPodClient, controllersClient } from "../../charts/quorate/testing.ts";
 import { CLUSTER_NODES } from "../../crds/index.ts";
 import { systemClock } from "../../lib/clock.ts";
 import {
@@ -18,6 +17,7 @@ import { type ControlPlane, whyNoControlPlane } from "../../lib/kube/testing/con
 import { processLog } from "../../lib/log.ts";
 import { applyAll, eventually, must, startApi } from "../membership/testing/index.ts";
 import { type RunningController, runController } from "../runtime/index.ts";
+import { newAuthority } from "./authority.ts";
 import { authorityController, certificateController } from "./controller.ts";
 
 const skip = whyNoControlPlane() ?? false;
@@ -67,36 +67,7 @@ describe("the certificates controller", { skip }, () => {
     const condition = status?.conditions?.find(({ type }) => type === "Denied");
     return `${condition?.reason}: ${condition?.message}`;
   };
-  /** As a pod of the agent on a node: its token says which. */
-  const podClient = async (node: string) => {
-    const pod = {
-      apiVersion: "v1",
-      kind: "Pod",
-      metadata: { name: `agent-${node}`, namespace: RELEASE },
-      spec: { nodeName: node, serviceAccountName: "quorate-agent", containers: [{ name: "agent", image: "none" }] },
-    };
-    const host = { apiVersion: "v1", kind: "Node", metadata: { name: node } };
-    await controlPlane.kubectl(["apply", "-f", "-"], {
-      input: JSON.stringify({ apiVersion: "v1", kind: "List", items: [host, pod] }),
-    });
-    const { stdout } = await controlPlane.kubectl([
-      "create",
-      "token",
-      "quorate-agent",
-      "-n",
-      RELEASE,
-      "--bound-object-kind",
-      "Pod",
-      "--bound-object-name",
-      `agent-${node}`,
-    ]);
-    const kubeconfig = readFileSync(controlPlane.kubeconfig, "utf8")
-      .replace(/client-certificate(-data)?:.*\n/, `token: ${stdout.trim()}\n`)
-      .replace(/ *client-key(-data)?:.*\n/, "");
-    const path = `${controlPlane.kubeconfig}.${node}`;
-    writeFileSync(path, kubeconfig, { mode: 0o600 });
-    return KubeClient.fromKubeconfig(path);
-  };
+  const podClient = (node: string) => agentPodClient(controlPlane, node);
 
   before(async () => {
     controlPlane = await startApi();
@@ -145,7 +116,8 @@ describe("the certificates controller", { skip }, () => {
   });
 
   it("moves an authority that an older version kept in the cluster's namespace", async () => {
-    const data = { "tls.crt": Buffer.from("the old one").toString("base64"), "tls.key": "b2xk" };
+    const { cert, key } = await newAuthority("the old one", Date.now());
+    const data = { "tls.crt": btoa(cert), "tls.key": btoa(key) };
     const old = { namespace: "moves", name: "quorate-ca" };
     await controlPlane.kubectl(["create", "namespace", "moves"]);
     await client.create(SECRETS, { metadata: old, type: "kubernetes.io/tls", data });

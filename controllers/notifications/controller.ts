@@ -20,7 +20,7 @@ import {
 } from "../../lib/kube/index.ts";
 import type { Logger } from "../../lib/log.ts";
 import { conditionsOf, ownStatusDiffers } from "../conditions.ts";
-import { type AccessController, accessController } from "../read-access.ts";
+import { type AccessController, accessController, account, ruleFor } from "../read-access.ts";
 import { type CacheSnapshot, type Controller, NOTHING, type Work } from "../runtime/index.ts";
 import { send } from "./send.ts";
 import { afterDeliveries, type Delivery, type DeliveryError, type State, step } from "./step.ts";
@@ -123,14 +123,13 @@ export function notificationAccessController(parts: {
 }): AccessController {
   return accessController(parts.client, {
     name: "notification-access",
-    roleName: MANAGERS.notifications,
+    manager: MANAGERS.notifications,
+    role: (namespace) => ({ namespace, name: MANAGERS.notifications }),
     reads: { clusters: fingerprint },
     grant: (snapshot) => {
       const { receivers = [], heartbeat } = clusterOf(snapshot)?.spec.notifications ?? {};
-      return {
-        secrets: [...receivers, heartbeat].flatMap((each) => each?.secretName ?? []),
-        subjects: [{ kind: "ServiceAccount", name: "quorate-controllers", namespace: parts.releaseNamespace }],
-      };
+      const secrets = [...receivers, heartbeat].flatMap((each) => each?.secretName ?? []);
+      return { rules: ruleFor("secrets", secrets), subjects: [account(parts.releaseNamespace, "quorate-controllers")] };
     },
   });
 }

@@ -12,7 +12,7 @@ spec:
         operations: [CREATE, UPDATE]
         resources: [backupstores]
   validations:
-    - expression: "!(object.spec.secretName in ['quorate-fence-devices', 'quorate-corosync-keys', 'quorate-corosync-key', 'quorate-authorities', 'quorate-qnetd', 'quorate-ca'])"
+    - expression: "!object.spec.secretName.startsWith('quorate-keys.') && !(object.spec.secretName in ['quorate-fence-devices', 'quorate-corosync-keys', 'quorate-corosync-key', 'quorate-authorities', 'quorate-qnetd', 'quorate-ca'])"
       reason: Forbidden
       message: that Secret holds keys or passwords of Quorate; give the BackupStore a Secret of its own
     - expression: >-

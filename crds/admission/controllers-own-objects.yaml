@@ -82,13 +82,14 @@ spec:
         object.?status.?id == oldObject.?status.?id)
       reason: Forbidden
       message: the controllers of Quorate may not discard a backup, or say which snapshot it is
-    # Deleted are keys that older versions kept in the clusters' namespaces; RBAC names them.
+    # The controllers also delete the keys that older versions kept in the clusters' namespaces.
     - expression: >-
-        variables.kind != 'secrets' || request.operation == 'DELETE' ||
-        (variables.atHome && variables.name in ['quorate-corosync-keys', 'quorate-authorities', 'quorate-qnetd'])
+        variables.kind != 'secrets' || (variables.atHome && variables.name.startsWith('quorate-keys.')) ||
+        (request.operation == 'DELETE' ? variables.name in ['quorate-corosync-key', 'quorate-ca'] :
+        variables.atHome && variables.name in ['quorate-corosync-keys', 'quorate-authorities', 'quorate-qnetd'])
       reason: Forbidden
       messageExpression: >-
-        'the controllers of Quorate may write the Secrets "quorate-corosync-keys", "quorate-authorities" and "quorate-qnetd" of their own namespace, not "' + variables.name +
+        'the controllers of Quorate may write the Secrets "quorate-corosync-keys", "quorate-authorities" and "quorate-qnetd" of their own namespace, and the hosts\' copies there, not "' + variables.name +
         '" in namespace "' + request.namespace + '"'
     - expression: >-
         variables.kind != 'secrets' || request.operation == 'DELETE' ||

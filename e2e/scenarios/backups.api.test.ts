@@ -205,7 +205,7 @@ describe("backups through the API", { skip: whyNoControlPlane() ?? btrfsMissing(
     const controllers = new Controllers({
       ...options,
       client: await controllersClient(plane),
-      only: ["backups", "images", "snapshots"],
+      only: ["backups", "host-access", "images", "snapshots"],
     });
     await controllers.start();
     running.push(

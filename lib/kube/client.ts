@@ -4,7 +4,7 @@ import { QuorateError } from "../errors.ts";
 import { type Logger, processLog } from "../log.ts";
 import { NotFoundError, UnreachableError } from "./api-errors.ts";
 import { ApiServers, type ServerMemory } from "./api-servers.ts";
-import { SERVICES } from "./core-types.ts";
+import { SERVICE_ACCOUNTS, SERVICES } from "./core-types.ts";
 import { type ClientCertificate, type Credentials, findCredentials, type KubeconfigOptions } from "./credentials.ts";
 import { pathOf, type Query, type Subresource } from "./request-path.ts";
 import {
@@ -59,7 +59,7 @@ export interface DeleteOptions extends CallOptions {
 }
 
 /** The interface of KubeClient. Depend on this, or on a Pick of it, so that a test can pass a double. */
-export type KubeApi = Omit<KubeClient, "followServers" | "kubeconfigCluster" | "userName" | "webSocket">;
+export type KubeApi = Omit<KubeClient, "followServers" | "kubeconfigCluster" | "tokenOf" | "userName" | "webSocket">;
 
 const PAGE_SIZE = 500;
 
@@ -124,11 +124,14 @@ export class KubeClient {
     return this.#transport.answeredAtMs;
   }
 
-  /** Undefined when the object does not exist. */
+  /**
+   * Undefined when the object does not exist.
+   * @param options.token a result of `tokenOf`, which replaces the client's own token for this request
+   */
   async get<T extends KubeObject>(
     type: ResourceType<T>,
     key: ObjectKey,
-    options: CallOptions = {},
+    options: CallOptions & { token?: string } = {},
   ): Promise<T | undefined> {
     try {
       return await this.#json<T>({
@@ -136,6 +139,7 @@ export class KubeClient {
         method: "GET",
         path: pathOf(type, key.namespace, key.name),
         repeatable: true,
+        token: options.token,
         ...this.#limits(options),
       });
     } catch (error) {
@@ -329,6 +333,20 @@ export class KubeClient {
       ...this.#limits(options),
     });
     return review.status.userInfo.username;
+  }
+
+  /** Requests a token of a service account, with the shortest lifetime that Kubernetes allows. Never log it. */
+  async tokenOf(account: Required<ObjectKey>, options: CallOptions = {}): Promise<string> {
+    const spec = { expirationSeconds: 600 };
+    const issued = await this.#json<{ status: { token: string } }>({
+      doing: `request a token of ServiceAccount ${formatKey(account)}`,
+      method: "POST",
+      path: pathOf(SERVICE_ACCOUNTS, account.namespace, account.name, {}, "token"),
+      body: JSON.stringify({ apiVersion: "authentication.k8s.io/v1", kind: "TokenRequest", spec }),
+      repeatable: true,
+      ...this.#limits(options),
+    });
+    return issued.status.token;
   }
 
   /**

@@ -27,6 +27,10 @@ export interface Secret extends KubeObject {
   immutable?: boolean;
 }
 
+export interface ServiceAccount extends KubeObject {
+  automountServiceAccountToken?: boolean;
+}
+
 export interface Namespace extends KubeObject {
   status?: { phase?: string };
 }
@@ -124,6 +128,12 @@ export const CONFIG_MAPS: ResourceType<ConfigMap> = {
   namespaced: true,
 };
 export const SECRETS: ResourceType<Secret> = { apiVersion: "v1", kind: "Secret", plural: "secrets", namespaced: true };
+export const SERVICE_ACCOUNTS: ResourceType<ServiceAccount> = {
+  apiVersion: "v1",
+  kind: "ServiceAccount",
+  plural: "serviceaccounts",
+  namespaced: true,
+};
 export const NAMESPACES: ResourceType<Namespace> = {
   apiVersion: "v1",
   kind: "Namespace",

@@ -36,8 +36,10 @@ export {
   PODS,
   type Pod,
   SECRETS,
+  SERVICE_ACCOUNTS,
   SERVICES,
   type Secret,
+  type ServiceAccount,
 } from "./core-types.ts";
 export type { ClientCertificate } from "./credentials.ts";
 export { LeaderElection } from "./election.ts";

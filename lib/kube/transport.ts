@@ -22,6 +22,8 @@ export interface ApiRequest {
   signal?: AbortSignal;
   /** The request is idempotent. So it is repeated at once when the connection breaks before the answer. */
   repeatable: boolean;
+  /** A bearer token that replaces the one of the credentials. */
+  token?: string | undefined;
   /** Sends the request to this server instead of the current one, for probes. See `Transport.server`. */
   via?: { readonly server: string | undefined };
 }
@@ -192,6 +194,7 @@ class Attempt {
       path: base + exchange.path,
       headers: {
         ...target.headers,
+        ...(exchange.token !== undefined && { Authorization: `Bearer ${exchange.token}` }),
         accept: "application/json",
         "user-agent": userAgent,
         ...(exchange.body === undefined

@@ -3,4 +3,5 @@
  * the agent submits a CertificateSigningRequest, which the controllers sign.
  */
 export { Identity } from "./identity.ts";
+export { podSecretReader } from "./secret-reader.ts";
 export { certificateExpiry, SignInWatch } from "./sign-in.ts";

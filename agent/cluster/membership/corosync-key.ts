@@ -1,21 +1,18 @@
-import { COROSYNC_KEYS, KEYS_NAMESPACE, nextKeyOf, type WantedKey } from "../../../crds/index.ts";
+import { hostKeysOf, KEYS_NAMESPACE, nextKeyOf, type WantedKey } from "../../../crds/index.ts";
 import type { Clock } from "../../../lib/clock.ts";
 import { fingerprintOf } from "../../../lib/corosync/key/index.ts";
 import { type ConfigMap, type KubeApi, SECRETS, type Secret } from "../../../lib/kube/index.ts";
 
 export interface CorosyncKeyOptions {
-  readonly client: Pick<KubeApi, "get">;
+  readonly secrets: Pick<KubeApi, "get">;
   readonly clock: Clock;
   readonly namespace: string;
 }
 
-/** Retry interval while the corosync key is missing from its Secret. */
-const ASK_AGAIN_MS = 10_000;
+/** Retry interval while the corosync key is missing. A new key reaches the hosts' Secret just after its corosync.conf. */
+const ASK_AGAIN_MS = 1_000;
 
-/**
- * Reads the cluster's corosync key from a Secret. That Secret also holds the other clusters' keys, so the agent does
- * not watch it, and fetches it only to apply a corosync.conf.
- */
+/** Reads the cluster's corosync key from its Secret, once for each corosync.conf. */
 export class CorosyncKey {
   readonly #options: CorosyncKeyOptions;
   #key: Uint8Array | undefined;
@@ -32,13 +29,13 @@ export class CorosyncKey {
    * @param wanted the key's fingerprint, since a cluster has two keys during a rotation
    */
   async read(config: ConfigMap, wanted: WantedKey | undefined): Promise<Uint8Array | undefined> {
-    const { client, clock, namespace } = this.#options;
+    const { secrets, clock, namespace } = this.#options;
     const place = config.data?.[KEYS_NAMESPACE];
     if (place === undefined || !/^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$/.test(place)) return undefined;
     const readFor = `${place} ${config.data?.version} ${wanted?.fingerprint}`;
     const isOld = this.#key === undefined && clock.elapsedMs() - this.#readAtMs >= ASK_AGAIN_MS;
     if (this.#readFor === readFor && !isOld) return this.#key;
-    this.#key = keyIn(await client.get(SECRETS, { namespace: place, name: COROSYNC_KEYS }), namespace, wanted);
+    this.#key = keyIn(await secrets.get(SECRETS, { namespace: place, name: hostKeysOf(namespace) }), namespace, wanted);
     this.#readFor = readFor;
     this.#readAtMs = clock.elapsedMs();
     return this.#key;

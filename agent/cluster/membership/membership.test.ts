@@ -49,7 +49,7 @@ test("while a key is rotated, a member replaces the file, reloads nothing, and r
       corosync,
       keeper: { rejoin() {} } as KeeperSupervisor,
       guests: {} as GuestWatch,
-      key: new CorosyncKey({ client, clock, namespace: "lab" }),
+      key: new CorosyncKey({ secrets: client, clock, namespace: "lab" }),
     },
   );
   const revision = () => membership.keyRevision;

@@ -1,4 +1,4 @@
-import { type Cluster, COROSYNC_KEYS, corosyncName, KEYS_NAMESPACE, qdeviceEntries } from "../../../crds/index.ts";
+import { type Cluster, corosyncName, hostKeysOf, KEYS_NAMESPACE, qdeviceEntries } from "../../../crds/index.ts";
 import { type ConfigMap, type KubeApi, SECRETS } from "../../../lib/kube/index.ts";
 import type { Credentials } from "./certificate-database.ts";
 
@@ -8,14 +8,15 @@ import type { Credentials } from "./certificate-database.ts";
  * @returns undefined until the controllers have issued the certificate
  */
 export async function readCredentials(
-  client: Pick<KubeApi, "get">,
+  secrets: Pick<KubeApi, "get">,
   cluster: Cluster,
   config: ConfigMap,
 ): Promise<Credentials | undefined> {
   const place = config.data?.[KEYS_NAMESPACE];
-  const entries = qdeviceEntries(cluster.metadata.namespace ?? "", corosyncName(cluster));
+  const { namespace = "" } = cluster.metadata;
+  const entries = qdeviceEntries(namespace, corosyncName(cluster));
   if (place === undefined) return undefined;
-  const { data = {} } = (await client.get(SECRETS, { namespace: place, name: COROSYNC_KEYS })) ?? {};
+  const { data = {} } = (await secrets.get(SECRETS, { namespace: place, name: hostKeysOf(namespace) })) ?? {};
   const [identity, issuer] = [data[entries.identity], data[entries.authority]];
   const authority =
     cluster.spec.qdevice?.certificateAuthority ?? (issuer && Buffer.from(issuer, "base64").toString("utf8"));

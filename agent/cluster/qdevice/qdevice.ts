@@ -1,6 +1,6 @@
 import type { Cluster, Guest } from "../../../crds/index.ts";
 import { classify } from "../../../lib/errors.ts";
-import type { ConfigMap, KubeApi } from "../../../lib/kube/index.ts";
+import type { ConfigMap } from "../../../lib/kube/index.ts";
 import type { Collaborators, ContextOf, NodeContext } from "../../context.ts";
 import { installDropIn, restartUnit, startUnit, stopUnit, unitState } from "../../host/index.ts";
 import { Recheck } from "../../runtime/index.ts";
@@ -9,8 +9,7 @@ import { ensureDatabase } from "./certificate-database.ts";
 import { readCredentials } from "./credentials.ts";
 import { guestAt } from "./guest-at.ts";
 
-export interface QDeviceOptions extends Pick<NodeContext, "host" | "clock" | "log"> {
-  readonly client: Pick<KubeApi, "get">;
+export interface QDeviceOptions extends Pick<NodeContext, "host" | "secrets" | "clock" | "log"> {
   readonly cluster: () => Cluster | undefined;
   readonly guests: () => readonly Guest[];
   /** The corosync ConfigMap that the membership controller published. */
@@ -114,9 +113,9 @@ export class QDevice {
   }
 
   async #credentials() {
-    const { client, cluster, config } = this.#options;
+    const { secrets, cluster, config } = this.#options;
     const [object, published] = [cluster(), config()];
-    return object && published && readCredentials(client, object, published);
+    return object && published && readCredentials(secrets, object, published);
   }
 }
 

@@ -7,7 +7,7 @@ import {
   RELEASE_NAMESPACE,
   startApiWithAccess,
 } from "../../../charts/quorate/testing.ts";
-import { cloudInitController } from "../../../controllers/cloud-init/index.ts";
+import { clusterSecretsController } from "../../../controllers/host-access/grants.ts";
 import { type RunningController, runController } from "../../../controllers/runtime/index.ts";
 import { CLUSTER_NODES, CLUSTERS, GUESTS, type Guest, type GuestCloudInit } from "../../../crds/index.ts";
 import { whyNotAvailable } from "../../../e2e/tools/index.ts";
@@ -99,12 +99,12 @@ describe("cloud-init, with the chart's roles and policies", { skip }, () => {
       clock: systemClock,
       log: processLog("test"),
     };
-    controller = await runController(cloudInitController(parts), parts);
+    controller = await runController(clusterSecretsController(parts), parts);
     node = await privateHost();
     seeds = new Seeds({
       namespace,
       host: node.host,
-      client: agent,
+      secrets: agent,
       events: { event: (event) => void events.push(event) },
     });
   });
@@ -202,7 +202,7 @@ describe("cloud-init, with the chart's roles and policies", { skip }, () => {
     );
     assert.deepEqual(await Promise.all([agent, pod, stranger, controllers].map((as) => mayRead(as, "web1"))), [
       true,
-      true,
+      false,
       false,
       false,
     ]);
@@ -270,6 +270,8 @@ describe("cloud-init, with the chart's roles and policies", { skip }, () => {
     for (const subject of [
       { kind: "ServiceAccount", name: "quorate-controllers", namespace: RELEASE_NAMESPACE },
       { kind: "User", name: "quorate:agent:other:n1" },
+      { kind: "ServiceAccount", name: "quorate-agent", namespace: RELEASE_NAMESPACE },
+      { kind: "ServiceAccount", name: "quorate-host.other.n1", namespace: RELEASE_NAMESPACE },
       { kind: "Group", name: "quorate:agents" },
     ])
       assert.match(

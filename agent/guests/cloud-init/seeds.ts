@@ -1,6 +1,6 @@
 import { type Guest, type GuestUserData, hadDisks, overriddenFields } from "../../../crds/index.ts";
 import { classify } from "../../../lib/errors.ts";
-import { CONFIG_MAPS, type EventRecorder, type KubeApi, SECRETS } from "../../../lib/kube/index.ts";
+import { CONFIG_MAPS, type EventRecorder, SECRETS } from "../../../lib/kube/index.ts";
 import type { NodeContext } from "../../context.ts";
 import { PATHS } from "../../runtime/index.ts";
 import { guestId, StartRefused } from "../drivers/index.ts";
@@ -11,8 +11,7 @@ import { type SeedInputs, seedFiles } from "./seed-files.ts";
 const SEEDS = PATHS.seeds;
 const FIELDS = ["password", "userData", "networkData"] as const;
 
-export interface SeedsOptions extends Pick<NodeContext, "namespace" | "host"> {
-  readonly client: Pick<KubeApi, "get">;
+export interface SeedsOptions extends Pick<NodeContext, "namespace" | "host" | "secrets"> {
   readonly events: Pick<EventRecorder, "event">;
 }
 
@@ -104,14 +103,14 @@ export class Seeds {
   }
 
   async #valuesOf(secretName: string | undefined, configMapName: string): Promise<Map<string, Buffer> | undefined> {
-    const { client, namespace } = this.#options;
+    const { secrets, namespace } = this.#options;
     const decoded = (data: Record<string, string> | undefined, encoding: BufferEncoding) =>
       Object.entries(data ?? {}).map(([key, value]) => [key, Buffer.from(value, encoding)] as const);
     if (secretName !== undefined) {
-      const secret = await client.get(SECRETS, { namespace, name: secretName });
+      const secret = await secrets.get(SECRETS, { namespace, name: secretName });
       return secret && new Map(decoded(secret.data, "base64"));
     }
-    const map = await client.get(CONFIG_MAPS, { namespace, name: configMapName });
+    const map = await secrets.get(CONFIG_MAPS, { namespace, name: configMapName });
     return map && new Map([...decoded(map.data, "utf8"), ...decoded(map.binaryData, "base64")]);
   }
 }

@@ -42,7 +42,7 @@ class Scene {
       node: "n2",
       namespace: "lab",
       client,
-      devices: new DeviceOpener({ host: this.host, client }),
+      devices: new DeviceOpener({ host: this.host, secrets: client }),
       clock: this.clock,
       log: pino({}, text),
       nodes: () => [this.node],

@@ -4,7 +4,7 @@ import { DeviceChecks } from "./device-checks.ts";
 import { FenceWork, type FenceWorkOptions } from "./fence-work.ts";
 import { DeviceOpener } from "./open-devices.ts";
 
-type FencingOptions = Omit<FenceWorkOptions, "devices"> & Pick<NodeContext, "host">;
+type FencingOptions = Omit<FenceWorkOptions, "devices"> & Pick<NodeContext, "host" | "secrets">;
 
 /** Executes fence orders against other hosts, and polls their fence devices. */
 export class Fencing {

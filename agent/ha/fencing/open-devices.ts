@@ -7,19 +7,19 @@ import { deviceParameters } from "./parameters.ts";
 /** Makes fence devices usable: reads their passwords, and makes sure that their fence agents know all parameters. */
 export class DeviceOpener {
   readonly #host: Pick<Host, "run">;
-  readonly #client: Pick<KubeApi, "get">;
+  readonly #secrets: Pick<KubeApi, "get">;
   /** Supported parameters by fence agent. Cached, because each query starts Python. */
   readonly #known = new Map<string, ReadonlySet<string>>();
 
-  constructor({ host, client }: { readonly host: Pick<Host, "run">; readonly client: Pick<KubeApi, "get"> }) {
+  constructor({ host, secrets }: { readonly host: Pick<Host, "run">; readonly secrets: Pick<KubeApi, "get"> }) {
     this.#host = host;
-    this.#client = client;
+    this.#secrets = secrets;
   }
 
   /** Prepares the fence agents for a node's devices. @throws QuorateError InvalidDevice, DeviceFailed; ApiError */
   async open({ metadata }: ClusterNode, devices: readonly FenceDevice[]): Promise<FenceAgent[]> {
     const { name, namespace = "" } = metadata;
-    const secret = await this.#client.get(SECRETS, { namespace, name: FENCE_DEVICES_SECRET });
+    const secret = await this.#secrets.get(SECRETS, { namespace, name: FENCE_DEVICES_SECRET });
     return Promise.all(
       devices.map(async (device) => {
         const agent = new FenceAgent(this.#host, device, deviceParameters(name, device, secret));

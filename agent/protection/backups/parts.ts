@@ -16,6 +16,7 @@ import {
 import { classify, QuorateError } from "../../../lib/errors.ts";
 import { type KubeObject, type ResourceType, rfc3339, SECRETS } from "../../../lib/kube/index.ts";
 import type { NodeCaches } from "../../caches.ts";
+import type { NodeContext } from "../../context.ts";
 import { PATHS, patchStatus, writeStatus } from "../../runtime/index.ts";
 import type { Storages } from "../../storage/drivers/index.ts";
 import type { ConsistentSets, SnapshotParts } from "../snapshots/index.ts";
@@ -40,6 +41,7 @@ export interface BackupParts
     | "drivers"
     | "finalSync"
   > {
+  readonly secrets: NodeContext["secrets"];
   /** The path of restic on the host. */
   readonly restic: string;
   readonly caches: Pick<
@@ -66,7 +68,7 @@ export async function withStore<T>(
   const { secretName: name } = store.spec;
   const unfit = (why: string) =>
     new QuorateError("StoreSecretInvalid", `BackupStore "${store.metadata.name}": Secret "${name}" ${why}`);
-  const found = await client.get(SECRETS, { namespace, name }).catch((error: unknown) => {
+  const found = await parts.secrets.get(SECRETS, { namespace, name }).catch((error: unknown) => {
     throw classify(error).reason === "Forbidden"
       ? unfit("is not granted to agents yet; if this lasts, see the log of the controllers")
       : error;

@@ -209,6 +209,7 @@ async function partsOf(site: Site): Promise<BackupParts> {
     namespace,
     host,
     client: client as BackupParts["client"],
+    secrets: client,
     clock,
     log,
     storages,

@@ -91,6 +91,14 @@ spec:
       messageExpression: >-
         'the agent ' + request.userInfo.username + ' belongs to namespace "' + request.userInfo.username.split(':')[2] + '" and may write nothing in "' +
         request.namespace + '"'
+    # Any host of a cluster may write these kinds, but a pod's token does not say whose host it is. The rights of the host's account do.
+    - expression: >-
+        !(variables.kind in ['backups', 'clusterpeers', 'guestmirrors']) || request.userInfo.username.startsWith('quorate:agent:') ||
+        authorizer.serviceAccount(request.userInfo.username.split(':')[2], 'quorate-host.' + request.namespace + '.' + variables.node)
+        .group('').resource('secrets').namespace(request.namespace).name('quorate-fence-devices').check('get').allowed()
+      reason: Forbidden
+      messageExpression: >-
+        'node "' + variables.node + '" is no host of the cluster in namespace "' + request.namespace + '", so its agent may not write ' + variables.kind + ' there'
     - expression: >-
         !variables.ours || variables.writesStatus ||
         (variables.kind == 'recoverypoints' && request.operation != 'UPDATE' && variables.owner == variables.node) ||

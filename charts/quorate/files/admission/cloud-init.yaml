@@ -35,7 +35,7 @@ spec:
         f in other && other[f] == variables.named[0][1][f])).map(f, variables.named[0][1][f])
     - name: own
       expression: >-
-        variables.added.filter(r, has(r.secretName)).map(r, string(r.secretName)).filter(name, name in ['quorate-fence-devices', 'quorate-corosync-keys', 'quorate-corosync-key', 'quorate-authorities',
+        variables.added.filter(r, has(r.secretName)).map(r, string(r.secretName)).filter(name, name.startsWith('quorate-keys.') || name in ['quorate-fence-devices', 'quorate-corosync-keys', 'quorate-corosync-key', 'quorate-authorities',
         'quorate-qnetd', 'quorate-ca'])
     - name: asked
       expression: >-
@@ -103,7 +103,8 @@ spec:
     - expression: >-
         request.resource.resource != 'roles' || !has(variables.written.rules) || variables.written.rules == null || variables.written.rules.all(r,
         r.apiGroups == [''] && r.verbs == ['get'] && r.resources in [['secrets'], ['configmaps']] && has(r.resourceNames) &&
-        r.resourceNames.size() > 0 && !r.resourceNames.exists(name, name == '' || (r.resources == ['secrets'] && name in ['quorate-authorities', 'quorate-qnetd'])))
+        r.resourceNames.size() > 0 && !r.resourceNames.exists(name, name == '' || (r.resources == ['secrets'] &&
+        (name.startsWith('quorate-keys.') || name in ['quorate-corosync-keys', 'quorate-authorities', 'quorate-qnetd']))))
       reason: Forbidden
       message: >-
         the Role quorate-cloud-init grants only "get" of the Secrets and ConfigMaps that guests name; the controllers of Quorate keep it, so give
@@ -111,7 +112,8 @@ spec:
     - expression: >-
         request.resource.resource != 'rolebindings' || (variables.written.roleRef.kind == 'Role' && variables.written.roleRef.name == 'quorate-cloud-init' &&
         variables.written.?subjects.orValue([]).all(s, s.kind == 'User' ? s.name.startsWith('quorate:agent:' + request.namespace + ':') :
-        s.kind == 'ServiceAccount' && 'system:serviceaccount:' + s.?namespace.orValue('') + ':' + s.name == 'system:serviceaccount:quorate:quorate-agent'))
+        s.kind == 'ServiceAccount' && ('system:serviceaccount:' + s.?namespace.orValue('') + ':' + s.name).startsWith(
+        'system:serviceaccount:quorate:quorate-host.' + request.namespace + '.')))
       reason: Forbidden
       message: >-
         the RoleBinding quorate-cloud-init gives the Role of that name to the agents of this cluster only; the controllers of Quorate keep it, so

@@ -31,7 +31,7 @@ spec:
         ['Cluster "' + object.metadata.name + '" names Secret "',
         '" for notifications, which you may not read; ask for the right to get it, or let somebody who has that right apply the Cluster']
   validations:
-    - expression: "!variables.added.exists(name, name in ['quorate-fence-devices', 'quorate-corosync-keys', 'quorate-corosync-key', 'quorate-authorities', 'quorate-qnetd', 'quorate-ca'])"
+    - expression: "!variables.added.exists(name, name.startsWith('quorate-keys.') || name in ['quorate-fence-devices', 'quorate-corosync-keys', 'quorate-corosync-key', 'quorate-authorities', 'quorate-qnetd', 'quorate-ca'])"
       reason: Forbidden
       message: spec.notifications names a Secret with keys or passwords of Quorate; give the receiver a Secret of its own
     # An expression may ask the authorizer twice at most. So each of four receivers and the heartbeat has its own.

@@ -6,6 +6,7 @@ metadata:
   labels: {{- include "quorate.labels" (dict "root" . "component" "agent") | nindent 4 }}
 ---
 # What any agent may do. That it writes only objects of its own node is checked at admission.
+# Every Kubernetes node has this role, so it grants no Secret. The controllers grant those to an account of each host.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -71,16 +72,6 @@ rules:
     resources: [configmaps]
     resourceNames: {{ include "quorate.configMaps" . }}
     verbs: [get, list, watch]
-  # Where older versions kept the corosync key: their agents watch it until they are replaced. Nothing is there any more.
-  - apiGroups: [""]
-    resources: [secrets]
-    resourceNames: [quorate-corosync-key]
-    verbs: [get, list, watch]
-  # Passwords of fence devices, which an agent needs to switch a lost host off.
-  - apiGroups: [""]
-    resources: [secrets]
-    resourceNames: [quorate-fence-devices]
-    verbs: [get]
   # The addresses of all API servers, to leave a dead one at once.
   - apiGroups: [discovery.k8s.io]
     resources: [endpointslices]
@@ -103,29 +94,4 @@ roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: quorate-
 subjects: 
   - {kind: ServiceAccount, name: quorate-agent, namespace: {{ .Release.Namespace }}}
   # Agents on hosts that are no Kubernetes nodes sign in with certificates as quorate:agent:<namespace>:<node>.
-  - {kind: Group, name: "quorate:agents", apiGroup: rbac.authorization.k8s.io}
----
-# The corosync keys, which are in one Secret so that this can name it. For the Secrets and ConfigMaps that guests name, the controllers
-# keep the Role quorate-cloud-init in each cluster's namespace.
-apiVersion: rbac.authorization.k8s.io/v1
-kind: Role
-metadata:
-  name: quorate-agent
-  namespace: {{ .Release.Namespace }}
-  labels: {{- include "quorate.labels" (dict "root" . "component" "agent") | nindent 4 }}
-rules:
-  - apiGroups: [""]
-    resources: [secrets]
-    resourceNames: [{{ include "quorate.corosyncKeys" . }}]
-    verbs: [get]
----
-apiVersion: rbac.authorization.k8s.io/v1
-kind: RoleBinding
-metadata:
-  name: quorate-agent
-  namespace: {{ .Release.Namespace }}
-  labels: {{- include "quorate.labels" (dict "root" . "component" "agent") | nindent 4 }}
-roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: quorate-agent}
-subjects:
-  - {kind: ServiceAccount, name: quorate-agent, namespace: {{ .Release.Namespace }}}
   - {kind: Group, name: "quorate:agents", apiGroup: rbac.authorization.k8s.io}

@@ -156,7 +156,21 @@ rules:
   - apiGroups: [""]
     resources: [secrets]
     resourceNames: [{{ include "quorate.corosyncKeys" . }}, {{ include "quorate.authorities" . }}, quorate-qnetd]
-    verbs: [get, patch]
+    verbs: [get]
+  # The hosts' accounts, each cluster's copy of its keys, and the Roles for them. Their names contain the cluster's namespace, so the policies
+  # quorate-controllers-own-objects and quorate-host-roles limit these rights.
+  - apiGroups: [""]
+    resources: [secrets]
+    verbs: [patch, delete]
+  - apiGroups: [""]
+    resources: [serviceaccounts]
+    verbs: [list, create, patch, delete]
+  - apiGroups: [rbac.authorization.k8s.io]
+    resources: [roles]
+    verbs: [get, create, patch, delete, escalate, bind]
+  - apiGroups: [rbac.authorization.k8s.io]
+    resources: [rolebindings]
+    verbs: [get, create, patch, delete]
   # Where the hosts reach corosync-qnetd, and why it does not run.
   - apiGroups: [""]
     resources: [services]
