@@ -149,7 +149,7 @@ describe("the copies that a failover may use by default", () => {
     );
   });
 
-  it("are none unless the guest was running when its host vanished", () => {
+  it("need consent unless the guest was running when its host vanished", () => {
     for (const end of ["Stopped", "Running"]) {
       assert.deepEqual([usable({ end }), judged({ end }).reason], ["", "ConsentNeeded"]);
       assert.equal(usable({ end, accepted: "c1" }), "n2,n3");
@@ -162,7 +162,7 @@ describe("the copies that a failover may use by default", () => {
     );
   });
 
-  it("are none while its host is up and its pool has failed, unless a user consents", () => {
+  it("need consent while its host is up and its pool has failed", () => {
     const [up, paused] = [
       { end: "Running", state: "Started" },
       { type: "Ready", status: "False", reason: "NoSpace" },

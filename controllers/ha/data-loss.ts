@@ -89,12 +89,12 @@ export function dataOf(
   const cause = consentCauseOf(resource, guest, found[node], sources.runEnd(node, metadata.name), node);
   const limit =
     spec.failoverPolicy === "PreferAvailability"
-      ? { oldestData: byAge ?? oldestByPeer(mirror, guest, jobs) }
+      ? { data, oldestData: byAge ?? oldestByPeer(mirror, guest, jobs) }
       : cause === undefined
         ? limitByJobs(data, jobs, end, maxAge)
-        : { oldestData: Infinity, consentCause: cause };
-  if (byHidden === undefined || byHidden.oldestData < limit.oldestData) return { ...known, data, ...limit };
-  return { ...known, ...limit, ...byHidden, data: "data" in limit ? limit.data : data };
+        : { data, oldestData: Infinity, consentCause: cause };
+  const isHiddenStricter = byHidden !== undefined && byHidden.oldestData >= limit.oldestData;
+  return { ...known, ...limit, ...(isHiddenStricter && byHidden), data: limit.data };
 }
 
 /**
@@ -159,7 +159,7 @@ function volumeLeftBehind(guest: Guest, required: readonly GuestVolume[]): Data[
 }
 
 /** How long a lost node may still count as a corosync member after its agent's last report. */
-const UNREPORTED_MS = 30_000;
+const SILENT_MEMBER_MS = 30_000;
 
 /**
  * The time at which a storage failure stopped all of the guest's writes, and so the end of a failover's data loss.
@@ -173,7 +173,7 @@ function haltedAt(guest: Guest, { cluster, inventories, ranUntil, reportedUntil 
   if (used.every((storage) => storage?.failureTime === undefined)) return undefined;
   // The storage may have been repaired while its agent was silent, or after the backup of etcd.
   const reported = reportedUntil(node);
-  if (ranUntil(node, guest.metadata.name) - reported > UNREPORTED_MS || predatesRestore(cluster, rfc3339(reported)))
+  if (ranUntil(node, guest.metadata.name) - reported > SILENT_MEMBER_MS || predatesRestore(cluster, rfc3339(reported)))
     return undefined;
   const ready = findCondition(guest, "Ready");
   const since = Date.parse(ready?.lastTransitionTime ?? "");
