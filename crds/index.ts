@@ -297,7 +297,7 @@ export {
   resolveRule,
   type Selectable,
 } from "./rules/resolved-rules.ts";
-export { type KeepRules, retained } from "./rules/retention.ts";
+export { hasKeepRule, type KeepRules, retained } from "./rules/retention.ts";
 export { isJustCreated, ROUTINE_WAIT_MS } from "./rules/routine-waits.ts";
 export { isSelected, type Selector } from "./rules/selector.ts";
 export {

@@ -92,7 +92,8 @@ test("a retention keeps the newest of each period, in its time zone", () => {
   ];
   const kept = (rules: object, zone?: string) =>
     [...retained(times, Date.parse, rules, zone, NOW)].map((one) => times.indexOf(one));
-  assert.deepEqual(kept({}), [0]);
+  assert.deepEqual(kept({ last: 1 }), [0]);
+  assert.equal(kept({ last: 0, daily: 0 }).length, times.length);
   assert.deepEqual(kept({ daily: 2 }), [0, 2]);
   assert.deepEqual(kept({ daily: 2 }, "Europe/Vienna"), [0, 1]);
   assert.deepEqual(kept({ weekly: 3 }), [0, 2, 4]);

@@ -13,9 +13,15 @@ export interface KeepRules {
 
 const DAY_MS = 86_400_000;
 
+/** Whether any rule has a number above 0. The API server refuses other rules, but 0.3.0 has stored them. */
+export function hasKeepRule(rules: KeepRules | undefined): rules is KeepRules {
+  return Object.values(rules ?? {}).some((count) => count > 0);
+}
+
 /**
  * The items to keep, always including the newest. `daily: 7` keeps the newest item of each of the last 7 days that have
  * one, so a suspended schedule expires nothing. Items dated in the future are kept, and displace no others.
+ * Rules of only zeros keep everything.
  * @param timeOf milliseconds since the epoch
  * @param timeZone the IANA zone that defines days. Weeks begin on Monday.
  */
@@ -26,6 +32,7 @@ export function retained<T>(
   timeZone: string | undefined,
   wallMs: number,
 ): Set<T> {
+  if (!hasKeepRule(rules)) return new Set(items);
   const { ahead = [], past = [] } = Object.groupBy(items, (item) =>
     isInFuture(timeOf(item), wallMs) ? "ahead" : "past",
   );

@@ -2447,6 +2447,22 @@
   error: |-
     The Cluster "lab" is invalid: spec.links[0].transferBandwidth: Invalid value: "50Mbit": not a whole number of bytes in a second, at least 100k; write it as in 50M
 
+- name: a backup retention of zeros
+  manifest:
+    kind: BackupPolicy
+    metadata: { name: nightly }
+    spec: { guestSelector: {}, storeName: vault, schedule: daily, retention: { last: 0, daily: 0 } }
+  error: |-
+    The BackupPolicy "nightly" is invalid: spec.retention: Invalid value: all numbers are 0, which would keep nothing; set at least one above 0, or omit retention to keep all
+
+- name: a snapshot retention of zeros
+  manifest:
+    kind: SnapshotPolicy
+    metadata: { name: hourly }
+    spec: { guestSelector: {}, schedule: hourly, retention: { hourly: 0 } }
+  error: |-
+    The SnapshotPolicy "hourly" is invalid: spec.retention: Invalid value: all numbers are 0, which would keep nothing; set at least one above 0
+
 - name: a retention grid in words
   manifest:
     kind: ReplicationJob

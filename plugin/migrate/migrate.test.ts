@@ -96,10 +96,26 @@ describe("watching a migration", () => {
     });
   });
 
+  it("is refused for a guest that is about to leave the target, or waits for consent", async () => {
+    const migrate = (target: string, status: object, items: Migration[] = [], more = {}) => {
+      const objects = { Guest: { spec: {}, status: { nodeName: "n1" } }, ClusterNode: {}, HAResource: { status } };
+      const api = { get: async ({ kind }) => objects[kind], list: async () => ({ items }), create: async () => "made" };
+      return createMigration(api as never, { namespace: "lab", guest: "web1", target, relocate: false, ...more });
+    };
+    await assert.rejects(migrate("n1", {}, [migration()]), /"web1-1" moves it to n2; .* cancel-migration web1/);
+    await assert.rejects(migrate("n1", { targetNodeName: "n3" }), /HA is moving it to n3/);
+    assert.equal(await migrate("n1", {}, [migration("Failed")]), undefined);
+    const conditions = [{ type: "Fresh", reason: "ConsentNeeded", message: "kubectl quorate consent web1" }];
+    const waits = { state: "Recovery", conditions };
+    for (const target of ["n1", "n2"]) await assert.rejects(migrate(target, waits), /failed over: .* consent web1/);
+    assert.equal(await migrate("n2", waits, [], { acceptDataAgeMs: 60_000 }), "made");
+  });
+
   it("is not begun for a guest that is there, or is unknown", async () => {
     const request = { namespace: "lab", guest: "web1", target: "n2", relocate: false };
     const api = (guest: object | undefined) => ({
       get: async (type: { kind: string }) => (type.kind === "Guest" ? guest : { spec: {} }) as never,
+      list: async () => ({ items: [] }),
       create: async () => assert.fail("nothing should be created"),
     });
     assert.equal(await createMigration(api({ spec: {}, status: { nodeName: "n2" } }), request), undefined);

@@ -1,7 +1,17 @@
 import { randomBytes } from "node:crypto";
-import { byAge, CLUSTER_NODES, findCondition, GUESTS, MIGRATIONS, type Migration } from "../../crds/index.ts";
+import {
+  byAge,
+  CLUSTER_NODES,
+  findCondition,
+  GUESTS,
+  HA_RESOURCES,
+  implicitResource,
+  MIGRATIONS,
+  type Migration,
+} from "../../crds/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
 import type { KubeApi } from "../../lib/kube/index.ts";
+import { consentRequest } from "../reports/attention.ts";
 import { duration } from "../shared/age.ts";
 import { notFound } from "../shared/failures.ts";
 import { AS_PLUGIN } from "../shared/field-manager.ts";
@@ -22,11 +32,11 @@ export interface MigrateRequest {
   readonly acceptDataAgeMs?: number | undefined;
 }
 
-type Api = Pick<KubeApi, "get" | "create">;
+type Api = Pick<KubeApi, "get" | "list" | "create">;
 
 /**
  * Creates a Migration; undefined when the guest is on the target already.
- * @throws QuorateError GuestNotFound, ClusterNodeNotFound, LiveUnavailable
+ * @throws QuorateError GuestNotFound, ClusterNodeNotFound, ConsentNeeded, LiveUnavailable, MigrationPending
  */
 export async function createMigration(client: Api, request: MigrateRequest): Promise<Migration | undefined> {
   const { namespace, guest, target, relocate, live, bandwidth, maxDowntimeMs, acceptDataAgeMs } = request;
@@ -37,7 +47,14 @@ export async function createMigration(client: Api, request: MigrateRequest): Pro
   if (found === undefined && node === undefined) await refuseSwapped(client, request);
   if (found === undefined) throw notFound("Guest", "guests", guest, namespace);
   if (node === undefined) throw notFound("ClusterNode", "clusternodes", target, namespace);
-  if (found.status?.nodeName === target) return undefined;
+  const resource = await client.get(HA_RESOURCES, { namespace, name: guest });
+  const consent = resource?.status?.state === "Recovery" ? consentRequest(resource) : undefined;
+  if (consent !== undefined && acceptDataAgeMs === undefined)
+    throw new QuorateError("ConsentNeeded", `${guest} cannot move before it has failed over: ${consent}`);
+  if (found.status?.nodeName === target) {
+    await requireStaying(client, request, (resource ?? implicitResource(found)).status?.targetNodeName);
+    return undefined;
+  }
   if (live === true && found.spec.machine === undefined)
     throw new QuorateError(
       "LiveUnavailable",
@@ -55,6 +72,30 @@ export async function createMigration(client: Api, request: MigrateRequest): Pro
     ...(acceptDataAgeMs === undefined ? {} : { force: { acceptDataAgeSeconds: Math.floor(acceptDataAgeMs / 1000) } }),
   } as Migration["spec"];
   return client.create(MIGRATIONS, { metadata: { name, namespace }, spec }, AS_PLUGIN);
+}
+
+/** Refuses to call a guest arrived that is about to leave. @param movingTo the target of its move in progress */
+async function requireStaying(client: Api, request: MigrateRequest, movingTo: string | undefined): Promise<void> {
+  const { namespace, guest, target } = request;
+  const away = (await openMigrations(client, namespace, guest)).filter(({ spec }) => spec.targetNodeName !== target);
+  const pending = away.find(({ metadata }) => metadata.deletionTimestamp === undefined);
+  if (pending !== undefined)
+    throw new QuorateError(
+      "MigrationPending",
+      `${guest} is still on ${target}, but Migration "${pending.metadata.name}" moves it to ${pending.spec.targetNodeName}; to keep it there: kubectl quorate cancel-migration ${guest} -n ${namespace}`,
+    );
+  if (away.length === 0 && (movingTo ?? target) !== target)
+    throw new QuorateError(
+      "MigrationPending",
+      `${guest} is still on ${target}, but HA is moving it to ${movingTo}; repeat this command when it has arrived`,
+    );
+}
+
+async function openMigrations(client: Pick<KubeApi, "list">, namespace: string, guest: string): Promise<Migration[]> {
+  const { items } = await client.list(MIGRATIONS, { namespace });
+  return items.filter(
+    ({ spec, status }) => spec.guestName === guest && status?.state !== "Succeeded" && status?.state !== "Failed",
+  );
 }
 
 async function refuseSwapped(client: Api, { namespace, guest, target }: MigrateRequest): Promise<void> {
@@ -76,10 +117,7 @@ export async function cancelMigrations(
   namespace: string,
   guest: string,
 ): Promise<string> {
-  const { items } = await client.list(MIGRATIONS, { namespace });
-  const open = items.filter(
-    ({ spec, status }) => spec.guestName === guest && status?.state !== "Succeeded" && status?.state !== "Failed",
-  );
+  const open = await openMigrations(client, namespace, guest);
   if (open.length === 0) {
     if ((await client.get(GUESTS, { namespace, name: guest })) === undefined)
       throw notFound("Guest", "guests", guest, namespace);

@@ -1,5 +1,4 @@
 import { type Command, Option } from "commander";
-import { REPLICATION_JOBS } from "../../crds/index.ts";
 import { ask, pointsOfCopy } from "../recovery-points/points.ts";
 import { jobReports, logReport } from "../reports/status.ts";
 import { runsInAgentLog } from "../shared/agent-log.ts";
@@ -7,9 +6,10 @@ import { readCluster } from "../shared/cluster-view.ts";
 import { clock, type Format, formatOption, print, printProblem, show, withConnection } from "../shared/command-line.ts";
 import { type Connection, objectName } from "../shared/connection.ts";
 import { examples } from "../shared/help.ts";
-import { addSelection, forEachOf, objectNames, type SelectionFlags, selectedNames } from "../shared/selection.ts";
+import { addSelection, forEachOf, objectNames, type SelectionFlags } from "../shared/selection.ts";
 import { addWaitFlags, type WaitFlags, waiterOf } from "../shared/waiting.ts";
 import { followJob, getJob, runJob } from "./runs.ts";
+import { selectedJobs } from "./selected-jobs.ts";
 import { showJobs, showLog } from "./show.ts";
 
 interface Follow {
@@ -38,7 +38,11 @@ export function addReplication(top: Command): void {
     .description("run jobs now, regardless of their schedules")
     .addHelpText("after", examples("replication run web1.n2 --wait"))
     .argument("[jobs...]", "names of ReplicationJobs", objectNames);
-  addWaitFlags(addSelection(running, "ReplicationJobs"), "OnRequest", "each run has ended, and print its log")
+  addWaitFlags(
+    addSelection(running, "ReplicationJobs", 0, "jobs of Guests"),
+    "OnRequest",
+    "each run has ended, and print its log",
+  )
     .addOption(new Option("-f, --follow", "same as --wait").implies({ wait: true }))
     .action(withConnection(run));
   addWaitFlags(
@@ -83,7 +87,7 @@ async function run(
   names: readonly string[],
   options: WaitFlags & SelectionFlags,
 ): Promise<void> {
-  const jobs = await selectedNames(client, REPLICATION_JOBS, namespace, names, options);
+  const jobs = await selectedJobs(client, namespace, names, options);
   const waiter = waiterOf(options);
   const runOne = async (job: string): Promise<undefined> => {
     const asked = await runJob(client, namespace, job, clock);

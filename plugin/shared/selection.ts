@@ -1,5 +1,5 @@
 import type { Command } from "commander";
-import type { ResourceType } from "../../crds/index.ts";
+import type { KubeObject, ResourceType } from "../../crds/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
 import { type KubeApi, UnreachableError } from "../../lib/kube/index.ts";
 import { objectName } from "./connection.ts";
@@ -15,10 +15,11 @@ export interface SelectionFlags {
  * Adds `-l` and `--all` as alternatives to a list of names, and checks their use before any API request.
  * @param objects the plural kind for the help text, such as `Guests`
  * @param rest how many trailing arguments are not names, as in `cp FILE... FOLDER`
+ * @param labelled what `-l` selects, if not the objects themselves
  */
-export function addSelection(command: Command, objects: string, rest = 0): Command {
+export function addSelection(command: Command, objects: string, rest = 0, labelled = objects): Command {
   return command
-    .option("-l, --selector <selector>", `all ${objects} with these labels, such as tier=web`)
+    .option("-l, --selector <selector>", `all ${labelled} with these labels, such as tier=web`)
     .option("--all", `all ${objects} of the cluster`)
     .hook("preAction", (_, action) => {
       const [operands = []] = action.processedArgs as [string[]?];
@@ -40,11 +41,21 @@ export async function selectedNames(
   type: ResourceType,
   namespace: string,
   names: readonly string[],
-  { selector }: SelectionFlags,
+  flags: SelectionFlags,
 ): Promise<readonly string[]> {
   if (names.length > 0) return names;
+  return (await selectedObjects(client, type, namespace, flags)).map(({ metadata }) => metadata.name);
+}
+
+/** The objects that `-l` or `--all` selects, by name. @throws QuorateError NothingSelected */
+export async function selectedObjects<T extends KubeObject>(
+  client: Pick<KubeApi, "list">,
+  type: ResourceType<T>,
+  namespace: string,
+  { selector }: SelectionFlags,
+): Promise<readonly T[]> {
   const { items } = await client.list(type, { namespace, labelSelector: selector });
-  if (items.length > 0) return items.map(({ metadata }) => metadata.name).sort();
+  if (items.length > 0) return items.toSorted((a, b) => (a.metadata.name < b.metadata.name ? -1 : 1));
   const which = selector === undefined ? "" : ` with the labels "${selector}"`;
   throw new QuorateError("NothingSelected", `namespace "${namespace}" has no ${type.kind}${which}`);
 }

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { GUEST_MIRRORS, GUESTS, HA_RESOURCES, MIRROR_ANNOTATION } from "../../crds/index.ts";
-import { ask } from "./command.ts";
+import { ask, selectedGuests } from "./command.ts";
 
 test("a start is refused while the primary hands the guest over", async (t) => {
   const mergePatch = t.mock.fn();
@@ -27,4 +27,18 @@ test("a stop in progress can be forced for the current run", async () => {
   };
   assert.match(await ask(client, "lab", "web", "Stop", { force: true }), /forced stop requested/);
   assert.deepEqual(guest.metadata.annotations, { "quorate.dev/force-stop": startTime });
+});
+
+test("-l selects by the Guests' labels, and names the guests that it skips", async () => {
+  const guest = (name, state, spec = {}) => ({ metadata: { name }, spec, status: { state } });
+  const labelled = [guest("ha", "Stopped"), guest("booted", "Running"), guest("template", "Stopped")];
+  const list = async (type, { labelSelector }) => {
+    if (type === GUESTS) return { items: labelSelector === "tier=app" ? labelled : [] };
+    return { items: labelSelector === undefined ? [{ metadata: { name: "ha" } }, { metadata: { name: "db" } }] : [] };
+  };
+  const skipped: string[] = [];
+  const select = (selector) => selectedGuests({ list }, "lab", { selector }, (note) => skipped.push(note));
+  assert.deepEqual(await select("tier=app"), ["booted", "ha"]);
+  assert.match(skipped.join(), /^template: skipped/);
+  await assert.rejects(select("tier=typo"), /no Guest with the labels "tier=typo"/);
 });

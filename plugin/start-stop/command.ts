@@ -3,6 +3,7 @@ import type { Command } from "commander";
 import {
   ADOPT_ANNOTATION,
   awaitsImport,
+  DRILL_LABEL,
   findCondition,
   forcedStop,
   GUEST_MIRRORS,
@@ -12,6 +13,7 @@ import {
   type HAResource,
   isOnDemand,
   MIRROR_ANNOTATION,
+  mayBeRunning,
   REQUEST_ANNOTATION,
   type RunRequest,
   type RunStrategy,
@@ -23,11 +25,11 @@ import type { Connection } from "../shared/connection.ts";
 import { notFound } from "../shared/failures.ts";
 import { AS_PLUGIN } from "../shared/field-manager.ts";
 import { examples } from "../shared/help.ts";
-import { addSelection, forEachOf, objectNames, type SelectionFlags, selectedNames } from "../shared/selection.ts";
+import { addSelection, forEachOf, objectNames, type SelectionFlags, selectedObjects } from "../shared/selection.ts";
 import { addWaitFlags, type Waiter, type WaitFlags, waiterOf, waitForObject } from "../shared/waiting.ts";
 import { waitForGuest } from "./wait.ts";
 
-type Api = Pick<KubeApi, "get" | "list" | "mergePatch">;
+type Api = Pick<KubeApi, "get" | "mergePatch">;
 type Action = RunRequest["action"];
 type Flags = SelectionFlags & WaitFlags & { readonly force?: boolean; readonly clearError?: boolean };
 
@@ -42,11 +44,11 @@ export function addStarting(top: Command): void {
       .command(name)
       .description(description)
       .argument("[guests...]", "names of the guests", objectNames)
-      .addHelpText("after", "\n-l and --all select HAResources, and the other Guests that have a runStrategy.")
+      .addHelpText("after", "\n-l and --all skip stopped Guests that have neither HA nor a runStrategy.")
       .addHelpText("after", examples(`${name} web1 --wait`, `${name} -l tier=web`));
     if (action === "Start") command.option("--clear-error", "if a guest is in state Error, clear that first");
     else command.option("--force", "cut the power at once, even during a shutdown; unsaved data are lost");
-    addSelection(command, "guests");
+    addSelection(command, "Guests");
     addWaitFlags(command, "OnRequest", action === "Stop" ? "each is stopped" : "each runs").action(
       withConnection(async (at, names: readonly string[], flags: Flags) => {
         const { client, namespace } = at;
@@ -58,7 +60,9 @@ export function addStarting(top: Command): void {
           return flags.wait ? () => waitForGuest(at, { name: guest, state }, waiter) : undefined;
         };
         await forEachOf(
-          names.length > 0 ? names : await selectedGuests(client, namespace, flags),
+          names.length > 0
+            ? names
+            : await selectedGuests(client, namespace, flags, (note) => waiter.printer.step(note)),
           request,
           printProblem,
         );
@@ -84,21 +88,28 @@ async function waitUntilCleared(at: Connection, name: string, waiter: Waiter): P
 }
 
 /**
- * The guests that `-l` or `--all` selects. A Guest with neither an HAResource nor `spec.runStrategy` is skipped,
- * because it may be a template that should never run.
+ * The guests that `-l` or `--all` selects. A stopped Guest with neither an HAResource nor `spec.runStrategy` is
+ * skipped, because it may be a template that should never run.
  * @throws QuorateError NothingSelected
  */
-async function selectedGuests(client: Api, namespace: string, flags: SelectionFlags): Promise<readonly string[]> {
-  const chosen = { namespace, labelSelector: flags.selector };
-  const [guests, resources, all] = await Promise.all([
-    client.list(GUESTS, chosen),
-    client.list(HA_RESOURCES, chosen),
+export async function selectedGuests(
+  client: Pick<KubeApi, "list">,
+  namespace: string,
+  flags: SelectionFlags,
+  onSkipped: (note: string) => void,
+): Promise<readonly string[]> {
+  const [guests, resources] = await Promise.all([
+    selectedObjects(client, GUESTS, namespace, flags),
     client.list(HA_RESOURCES, { namespace }),
   ]);
-  const underHa = new Set(all.items.map(({ metadata }) => metadata.name));
-  const others = guests.items.filter(({ metadata, spec }) => spec.runStrategy && !underHa.has(metadata.name));
-  const names = [...resources.items, ...others].map(({ metadata }) => metadata.name);
-  return selectedNames(client, HA_RESOURCES, namespace, names.sort(), flags);
+  const underHa = new Set(resources.items.map(({ metadata }) => metadata.name));
+  return guests.flatMap((guest) => {
+    const { name, labels } = guest.metadata;
+    if (labels?.[DRILL_LABEL] !== undefined) return [];
+    if (underHa.has(name) || guest.spec.runStrategy !== undefined || mayBeRunning(guest)) return name;
+    onSkipped(`${name}: skipped, because it is stopped and has neither HA nor a runStrategy`);
+    return [];
+  });
 }
 
 /**

@@ -15,7 +15,7 @@ const made = (name: string, days: number, more: object = {}) => ({
   timeMs: NOW - days * DAY_MS,
   ...more,
 });
-const policies = [{ metadata: { name: "p" }, spec: { retention: { last: 0 } } }];
+const policies = [{ metadata: { name: "p" }, spec: { retention: { last: 1 } } }];
 const guests = new Set(["web", "db"]);
 const removed = (stored: object[], more: object = {}) =>
   expired({ stored, objects: [], policies, guests, isPaused: false, wallMs: NOW, ...more } as never).map(

@@ -51,7 +51,8 @@ test("an export expires only when no policy keeps it, and only in its own cluste
   };
   assert.deepEqual(expired({ last: 1 }), [2, 3]);
   assert.deepEqual(expired({ last: 1 }, { daily: 2 }), [2]);
-  assert.deepEqual(expired({ last: 0 }), [2, 3]);
+  assert.deepEqual(expired({ last: 1 }), [2, 3]);
+  assert.deepEqual(expired({ last: 0 }), []);
   assert.deepEqual(expired({ last: 1 }, undefined), []);
   assert.deepEqual(expired(), []);
 });

@@ -434,6 +434,7 @@ describe("the forms of the page in Chromium", { skip }, () => {
     assert.partialDeepStrictEqual(await specOf(BACKUP_POLICIES, "web1"), { storeName: "vault", schedule: "sat 03:00" });
     await edit("web1", "Backup schedule");
     await assert.rejects(form.review({ Daily: "7" }), /shorter retention deletes backups/);
+    await assert.rejects(form.review({ Daily: "0" }), /only zeros would keep no backup/);
     await edit("web1", "Snapshot schedule");
     await save();
     await edit("web1", "Snapshot schedule");

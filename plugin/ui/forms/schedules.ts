@@ -6,6 +6,7 @@ import {
   type BackupPolicy,
   GUEST_SNAPSHOTS,
   type Guest,
+  hasKeepRule,
   isSelected,
   type KeepRules,
   POLICY_LABEL,
@@ -156,8 +157,10 @@ function retentionOf(input: Input, { noun, rules }: Kind, policy: Scheduled | un
   if (given.length === 0 && noun === "Snapshot")
     throw usageError("snapshots need a retention; fill in at least one of its numbers");
   if (given.length === 0) return undefined;
+  if (given.every((rule) => input.count(rule) === 0))
+    throw usageError(`a retention of only zeros would keep no ${noun.toLowerCase()}; set at least one number above 0`);
   const before: KeepRules | undefined = policy?.spec.retention;
-  const isShorter = before === undefined || rules.some((rule) => (input.count(rule) ?? 0) < (before[rule] ?? 0));
+  const isShorter = !hasKeepRule(before) || rules.some((rule) => (input.count(rule) ?? 0) < (before[rule] ?? 0));
   if (policy !== undefined && isShorter)
     throw usageError(`a shorter retention deletes ${noun.toLowerCase()}s; to do that: ${editCommand(policy)}`);
   return Object.fromEntries(given.map((rule) => [rule, input.count(rule)]));

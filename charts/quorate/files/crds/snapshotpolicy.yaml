@@ -155,6 +155,15 @@ spec:
                   title: SnapshotRetention
                   type: object
                   minProperties: 1
+                  x-kubernetes-validations:
+                    - rule: >-
+                        (has(self.last) && self.last > 0) ||
+                        (has(self.hourly) && self.hourly > 0) ||
+                        (has(self.daily) && self.daily > 0) ||
+                        (has(self.weekly) && self.weekly > 0) ||
+                        (has(self.monthly) && self.monthly > 0) ||
+                        (has(self.yearly) && self.yearly > 0)
+                      message: all numbers are 0, which would keep nothing; set at least one above 0
                   description: Which snapshots of each guest stay. What any rule keeps stays, and so does the newest.
                   properties:
                     last:
