@@ -93,6 +93,7 @@ export {
 export {
   BACKUP_IN_USE_LABEL,
   backedUpVolumes,
+  backupUidsOf,
   exportedStateOf,
   hasEnded,
   inheritedPauseOf,
@@ -211,7 +212,7 @@ export {
   whyEtcdNeeds,
   whyQuorumNeeds,
 } from "./rules/maintenance.ts";
-export { hasJoinedCluster, isBeingRemoved, isLeaving, nobodyStays } from "./rules/members.ts";
+export { hasJoinedCluster, isBeingRemoved, isJustDeleted, isLeaving, nobodyStays } from "./rules/members.ts";
 export {
   isCleared,
   isErased,

@@ -14,7 +14,7 @@ import {
   USED_VMIDS_ANNOTATION,
 } from "./names.ts";
 import { ADOPT_ANNOTATION } from "./rules/adoption.ts";
-import { BACKUP_IN_USE_LABEL, RESTORE_ANNOTATION } from "./rules/backups.ts";
+import { BACKUP_IN_USE_LABEL, ORIGINAL_UID_ANNOTATION, RESTORE_ANNOTATION } from "./rules/backups.ts";
 import { WITHDRAWN_REQUEST_ANNOTATION } from "./rules/destructive-requests.ts";
 import { FORCE_STOP_ANNOTATION, REQUEST_ANNOTATION } from "./rules/lifecycle.ts";
 import { RELEASE_ANNOTATIONS } from "./rules/mirror-releases.ts";
@@ -123,7 +123,7 @@ export const WRITERS: readonly Writer[] = [
       ...conditions("Ready", "Quorate", "ConfigInSync", "TimingsSafe", "TopologySound", "QDeviceConnected"),
       ...conditions("QuorumOverridden", "Adopted"),
     ],
-    sets: [annotation(USED_VMIDS_ANNOTATION)],
+    sets: [annotation(USED_VMIDS_ANNOTATION), annotation(ORIGINAL_UID_ANNOTATION)],
   },
   {
     kind: "Cluster",

@@ -1,6 +1,7 @@
 /** Advances each Restore through its phases, and creates its Guest, unless it restores into an existing one. Pure. */
 import {
   type Backup,
+  backupUidsOf,
   cloneSpec,
   DRILL_LABEL,
   decidedOf,
@@ -124,7 +125,8 @@ function whyNotInPlace({ metadata }: Restore, isLate: boolean): string | undefin
 
 function whyNotItsBackup({ clusters }: World, { spec }: Restore, { status = {} }: Backup, guest: Guest) {
   const { origin, clusterUid, guestUid = stableUid(guest) } = status;
-  const isKnown = guestUid === stableUid(guest) || clusters.some((cluster) => stableUid(cluster) === clusterUid);
+  const isKnown =
+    backupUidsOf(guest).includes(guestUid) || clusters.some((cluster) => stableUid(cluster) === clusterUid);
   if (spec.guestName !== undefined || (origin === undefined && isKnown)) return undefined;
   const owner = origin === undefined ? "another guest with this name" : `another cluster, in namespace "${origin}"`;
   return `the backup is of ${owner}; if you mean it, name the guest that gets it (--as)`;

@@ -49,10 +49,13 @@ export function templatesController(): Controller<never, Record<never, never>> {
     gather: {},
     plan: (snapshot, _, { wallMs }) => {
       const wall = rfc3339(wallMs);
-      const cluster = theCluster(snapshot.clusters, snapshot.config?.data?.[CLUSTER_UID]);
+      // A Cluster that has yet to adopt its hosts counts too: it can adopt only Guests with a complete spec.
+      const owner = theCluster(snapshot.clusters, snapshot.config?.data?.[CLUSTER_UID]);
+      const cluster = owner ?? theCluster(snapshot.clusters, undefined);
+      const hasHosts = owner !== undefined && isAdopted(owner);
       const guests = snapshot.guests.filter(({ metadata, spec }) => spec.template && !metadata.deletionTimestamp);
       const work = apart(
-        ...guests.map((guest) => (awaitsTemplate(guest) ? complete(guest, cluster, snapshot, wall) : override(guest))),
+        ...guests.map((guest) => (awaitsTemplate(guest) ? complete(guest, hasHosts, snapshot, wall) : override(guest))),
         ...snapshot.templates.map((template) => statusWrite(template, guests, cluster, wall)),
       );
       return { work, requeueAfterMs: guests.some(awaitsTemplate) ? REQUEUE_MS : undefined };
@@ -61,8 +64,8 @@ export function templatesController(): Controller<never, Record<never, never>> {
 }
 
 /** Copies a GuestTemplate into a Guest's spec. A recreated Guest gets its original template, which its host saved. */
-function complete(guest: Guest, cluster: Cluster | undefined, snapshot: CacheSnapshot, wall: string): Work {
-  if (cluster === undefined) return NOTHING;
+function complete(guest: Guest, hasHosts: boolean, snapshot: CacheSnapshot, wall: string): Work {
+  if (snapshot.clusters.length === 0) return NOTHING;
   const notReady = (reason: NotPlaced, message: string) => {
     const ready = { type: "Ready", status: "False", reason, message: message.slice(0, MESSAGE_LENGTH) } as const;
     return conditionWrite(GUESTS, guest, ready, MANAGERS.guests, wall) ?? NOTHING;
@@ -70,12 +73,12 @@ function complete(guest: Guest, cluster: Cluster | undefined, snapshot: CacheSna
   const { name = "", overrides } = guest.spec.template ?? {};
   const present = snapshot.templates.find(({ metadata }) => metadata.name === name)?.spec;
   const known = snapshot.nodes
-    .flatMap(({ status }) => (isAdopted(cluster) ? status?.sought : status?.found)?.guests ?? [])
+    .flatMap(({ status }) => (hasHosts ? status?.sought : status?.found)?.guests ?? [])
     .filter((found) => found.name === guest.metadata.name);
   let [taken = present] = known.flatMap(({ template }): object[] =>
     [rememberedSpec(template, name, present) ?? []].flat(),
   );
-  if (isAdopted(cluster)) {
+  if (hasHosts) {
     const alive = [...snapshot.agents()].flatMap(([node, { liveness }]) => (liveness.state === "Alive" ? [node] : []));
     const spec = { ...guest.spec, ...overridden(templateFields(taken ?? {}), overrides) } as GuestSpec;
     const whereabouts = whereaboutsOf({ ...guest, spec }, { ...snapshot, alive: new Set(alive) });

@@ -182,7 +182,7 @@ function onHost(
   }
   // Using disks that were created for an earlier Guest object requires the user's confirmation.
   if (uids.length > 0 && decidedOf(guest) !== "Adopt") {
-    const message = `${node} has disks of vmid ${vmid} that were made for an earlier Guest. To use them: ${adoptCommand(guest)}`;
+    const message = `${node} has disks of vmid ${vmid} that were made for an earlier Guest. To use them: ${adoptCommand(guest)} (omit the name to adopt all recreated guests)`;
     return { is: "NotAdopted", message };
   }
   if (isForeign && decidedOf(guest) !== "Adopt") {

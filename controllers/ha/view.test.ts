@@ -127,6 +127,7 @@ test("a ClusterNode that is deleted leaves, but not together with all others or 
   const [n1, n2] = [node("n1", { deletionTimestamp }), node("n2", { deletionTimestamp })];
   assert.deepEqual(leaving([n1, node("n2")]), ["n1"]);
   assert.deepEqual(leaving([n1, n2]), []);
+  assert.deepEqual(leaving([n1]), []);
   assert.deepEqual(leaving([n1, node("n2")], { deletionTimestamp }), []);
 });
 

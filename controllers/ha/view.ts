@@ -9,6 +9,7 @@ import {
   hasJoinedCluster,
   isBeingRemoved,
   isCordoned,
+  isJustDeleted,
   isOnDemand,
   jobsByGuest,
   type LedgerEntry,
@@ -139,7 +140,7 @@ function nodeView(name: string, input: ViewInput): NodeView {
     agentMode: MODES.has(mode) ? (mode as AgentMode) : "Idle",
     maintenance: wantsMaintenance(node),
     ...(isCordoned(node) && { cordoned: true }),
-    ...(node !== undefined && leaves(node, objects) ? { leaving: true } : {}),
+    ...(node !== undefined && leaves(node, input) ? { leaving: true } : {}),
     lease: holder,
     fence: observed?.fence ?? { proven: false, reasons: ["this controller has not watched the node yet"] },
     ...(observed?.spokeAt === undefined ? {} : { spokeAt: observed.spokeAt }),
@@ -173,8 +174,10 @@ function mayHaveJoined(node: ClusterNode | undefined, { cluster, nodes }: Cluste
 }
 
 /** Whether the node is being removed from a cluster that continues to exist. */
-function leaves(node: ClusterNode, { cluster, nodes }: ClusterObjects): boolean {
-  return isBeingRemoved(node, nodes) && cluster.metadata.deletionTimestamp === undefined;
+function leaves(node: ClusterNode, { objects: { cluster, nodes }, wallMs }: ViewInput): boolean {
+  return (
+    isBeingRemoved(node, nodes) && !isJustDeleted(node, wallMs) && cluster.metadata.deletionTimestamp === undefined
+  );
 }
 
 /** Why the node's watchdog cannot be armed, as reported by its agent, which keeps retrying. */

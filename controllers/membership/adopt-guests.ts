@@ -58,7 +58,7 @@ export function adoptGuests({
     if (found === undefined && hadDisks(guest) && (guest.spec.volumes ?? []).length > 0) unclear.push(name);
     if (found === undefined) continue;
     const isRemembered = known.some(({ what }) => what.name === name);
-    if (awaitsTemplate(guest) && isRemembered && findCondition(guest, "Ready") === undefined)
+    if (awaitsTemplate(guest) && isRemembered && findCondition(guest, "Ready")?.reason !== "TemplateNotApplied")
       return { problem: `Guest "${name}" does not have the fields of its GuestTemplate yet; try again` };
     if (typeof found === "string" || awaitsTemplate(guest)) unclear.push(name);
     else matched.push(withOwner(found, known, disks, resources));

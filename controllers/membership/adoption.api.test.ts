@@ -277,4 +277,15 @@ describe("a cluster whose objects are deleted and applied again", { skip }, () =
     const kept = await client.get(SECRETS, { namespace: RELEASE_NAMESPACE, name: COROSYNC_KEYS });
     assert.equal(kept?.data?.[namespace], old.key);
   });
+
+  it("lets all ClusterNodes go without changing a host, and continues when they are applied again", async () => {
+    const [before, { version } = {}] = [loads(), await published()];
+    await controlPlane.kubectl(["delete", "clusternodes", "--all", "-n", namespace, "--timeout=120s"]);
+    await adopted("False NodeMissing");
+    const { status } = await must(client, CLUSTERS, namespace, "lab");
+    assert.equal(status?.config?.version, version, "admission still protects the Cluster");
+    await applyAll(controlPlane, namespace, ["n1", "n2", "n3"].map(node));
+    await adopted("True InForce");
+    assert.deepEqual([await ids(), (await published())?.version, loads()], [old.ids, version, before]);
+  });
 });

@@ -15,6 +15,7 @@ import { readForeignCluster } from "./import-conf.ts";
 import { parseCorosync } from "./parse-conf.ts";
 import { renderCorosync } from "./render.ts";
 import type { Published } from "./rollout-types.ts";
+import { isSuspended } from "./suspension.ts";
 
 export interface AdoptionInput {
   readonly cluster: Cluster;
@@ -42,6 +43,8 @@ export interface Takeover {
   readonly guests: readonly GuestAdoption[];
   /** The vmids that appear in the names of the hosts' volumes. */
   readonly usedVmids: readonly number[];
+  /** The uid under which the former Cluster made its backups, if it is known. */
+  readonly origin?: string | undefined;
 }
 
 export function judgeAdoption(input: AdoptionInput): Adoption {
@@ -52,6 +55,8 @@ export function judgeAdoption(input: AdoptionInput): Adoption {
     return { state: "Continues" };
   // The ConfigMap with corosync.conf was lost, but the Cluster's status shows that it has configured these hosts.
   if (published === undefined && cluster.status?.config?.version !== undefined) return { state: "Continues" };
+
+  if (published !== undefined && isSuspended(cluster, published)) return resumption(input, published);
 
   const wantedName = corosyncName(cluster);
   const foreign = foreignObstacle(input, wantedName);
@@ -89,8 +94,22 @@ export function judgeAdoption(input: AdoptionInput): Adoption {
       },
       guests: guests.adopted,
       usedVmids: guests.usedVmids,
+      origin: isForeign ? undefined : (published?.origin ?? published?.cluster),
     },
   };
+}
+
+/**
+ * A suspended Cluster continues when its ClusterNodes are back, and their hosts have reported. That needs no consent:
+ * the Guests that still exist have their bindings, and recreated ones wait for their own adoption.
+ */
+function resumption(input: AdoptionInput, published: Published): Adoption {
+  const nodes = input.nodes.filter(({ metadata }) => metadata.deletionTimestamp === undefined);
+  const configs = configsOf(input, published.config.clusterName);
+  const problem = problemOf({ ...input, nodes }, published, configs);
+  if (problem !== undefined) return { state: "Blocked", ...problem };
+  const takes = { published, guests: [], usedVmids: [] };
+  return { state: "Proposed", consents: true, message: "its ClusterNodes are back", takes };
 }
 
 /** The most guests to list in the Cluster's condition Adopted, whose message is limited to 4096 characters. */

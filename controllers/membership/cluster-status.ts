@@ -21,6 +21,7 @@ import { deviceVotes, qdeviceConnected, qdeviceStatus } from "./qdevice-status.t
 import { type Agreement, countVotes } from "./reports.ts";
 import { requiredPorts } from "./required-ports.ts";
 import type { Decision, Published } from "./rollout-types.ts";
+import { isSuspended } from "./suspension.ts";
 import { judgeTopology } from "./topology.ts";
 import { publishedVotes } from "./votes.ts";
 import type { WatchdogTimeouts } from "./watchdog-rollout.ts";
@@ -101,7 +102,7 @@ export function clusterStatus(input: ClusterStatusInput): ClusterStatus {
     ...(generation === undefined ? {} : { observedGeneration: generation }),
     ...(config === undefined ? {} : { quorum: quorumStatus(config, agreement, deviceVotes(input)) }),
     ...(input.watchdog === undefined
-      ? {}
+      ? isSuspended(cluster, published) && existing?.config && { config: existing.config }
       : configStatus(
           existing?.config,
           published,

@@ -11,6 +11,7 @@ import {
   isLeaving,
   nobodyStays,
   type ReplicationJob,
+  stableUid,
   theCluster,
 } from "../../crds/index.ts";
 import { rfc3339 } from "../../lib/kube/index.ts";
@@ -31,6 +32,7 @@ import { isFenced, type RemovalFacts, removalFacts } from "./removal.ts";
 import type { Agreement } from "./reports.ts";
 import { decideRollout } from "./rollout.ts";
 import { type Decision, FORMING_PATIENCE_MS, type Published } from "./rollout-types.ts";
+import { suspension } from "./suspension.ts";
 import { judgeTimings } from "./timings.ts";
 import { type WatchdogTimeouts, watchdogTimeouts } from "./watchdog-rollout.ts";
 
@@ -97,6 +99,10 @@ export function planMembership(view: View): Plan {
   // Of the namespace's Cluster objects, use the one that published corosync.conf or, if that is gone, the oldest.
   const cluster = theCluster(declared, view.published?.cluster) ?? theCluster(declared, undefined);
   if (cluster === undefined || view.ends) return withoutCluster(view);
+  if (nobodyStays(view.nodes) && view.obstacle === undefined) {
+    const decision = suspension(cluster, view.published);
+    return { ...withoutCluster(view), ...(decision && { cluster, decision, released: [] }) };
+  }
 
   const alive = new Set(view.nodes.map(({ metadata }) => metadata.name).filter((name) => isAlive(view, name)));
   const adoption = judge(view, cluster, alive);
@@ -221,12 +227,18 @@ function leaving(
 function ofCluster(decision: Decision, cluster: Cluster, view: View): Decision {
   const { published, obstacle } = view;
   const { uid } = cluster.metadata;
-  const isIncomplete = published?.cluster === undefined || keyOf(published, cluster, view) !== published.key;
+  const origin = stableUid(cluster);
+  const isIncomplete =
+    published?.cluster === undefined ||
+    keyOf(published, cluster, view) !== published.key ||
+    (published.cluster === uid && (published.origin ?? uid) !== origin);
   const publish = decision.publish ?? (isIncomplete ? published : undefined);
   if (publish === undefined || uid === undefined || obstacle !== undefined) return decision;
   const config = normalize({ ...publish.config, formerNodes: formerNodesOf(cluster.status, publish.config) });
   const key = keyOf(publish, cluster, view);
-  return { ...decision, publish: { ...publish, config, cluster: uid, ...(key === undefined ? {} : { key }) } };
+  const { origin: _, ...rest } = publish;
+  const identity = { cluster: uid, ...(origin !== uid && { origin }) };
+  return { ...decision, publish: { ...rest, config, ...identity, ...(key === undefined ? {} : { key }) } };
 }
 
 /** The authkey fingerprint and revision to publish to hosts. Except during a rotation, it is the Secret's key. */

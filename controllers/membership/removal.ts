@@ -6,6 +6,8 @@ import {
   guestsBoundTo,
   guestsByName,
   type HAResource,
+  hasJoinedCluster,
+  isJustDeleted,
   mayNeedSyncCopy,
   REPLICATION_POLICIES,
   type ReplicationJob,
@@ -38,12 +40,14 @@ export interface RemovalFacts {
 }
 
 const NOBODY_STAYS =
-  "all ClusterNodes are being deleted, so none leaves and every host stays as it is; delete the Cluster to let these objects go";
+  "all ClusterNodes are being deleted, so none leaves and every host stays as it is; apply them again when they are gone";
+const JUST_DELETED = "its removal begins in a few seconds, unless all ClusterNodes are deleted";
 
 export function removalFacts(input: RemovalInput): RemovalFacts {
   const { node, jobs, isAlive, fenced, nobodyStays } = input;
   const { name } = node.metadata;
   if (nobodyStays) return { jobsToRemove: [], neededBy: NOBODY_STAYS };
+  if (hasJoinedCluster(node) && isJustDeleted(node, input.wallMs)) return { jobsToRemove: [], neededBy: JUST_DELETED };
   const guests = guestsOf(name, input);
   const drains = node.spec.removalPolicy === "Drain";
   // Do not delete a ReplicationPolicy's jobs to the leaving node. The policy does, once it has made copies elsewhere.

@@ -7,6 +7,8 @@ import type { DesiredQDevice } from "./qdevice.ts";
 export interface Published {
   /** The uid of the Cluster that owns this corosync configuration. Absent if an older Quorate wrote the ConfigMap. */
   readonly cluster?: string;
+  /** The `stableUid` of that Cluster, if it differs from `cluster`. A Cluster that adopts the hosts inherits it. */
+  readonly origin?: string;
   readonly version: number;
   readonly config: CorosyncConfig;
   /** Nodes whose corosync may run, by name. */

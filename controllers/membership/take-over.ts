@@ -7,6 +7,7 @@ import {
   GUESTS,
   type Guest,
   MANAGERS,
+  ORIGINAL_UID_ANNOTATION,
   PROVISIONED_ANNOTATION,
   USED_VMIDS_ANNOTATION,
 } from "../../crds/index.ts";
@@ -22,11 +23,15 @@ export function takeOver(
 ): Work {
   const used = takes.usedVmids.join();
   const before = cluster.metadata.annotations?.[USED_VMIDS_ANNOTATION] ?? "";
-  const annotations = { [USED_VMIDS_ANNOTATION]: before === "" ? used : `${before},${used}` };
   const isNoted = used === "" || before.endsWith(used);
   const { uid } = cluster.metadata;
+  const annotate = (annotations: object) =>
+    patch(CLUSTERS, cluster.metadata, { metadata: { uid, annotations } }, MANAGERS.membership);
+  // A manifest from Git lacks the annotation by which backups recognize their cluster.
+  const inherits = takes.origin !== undefined && cluster.metadata.annotations?.[ORIGINAL_UID_ANNOTATION] === undefined;
   return inOrder(
-    isNoted ? NOTHING : patch(CLUSTERS, cluster.metadata, { metadata: { uid, annotations } }, MANAGERS.membership),
+    isNoted ? NOTHING : annotate({ [USED_VMIDS_ANNOTATION]: before === "" ? used : `${before},${used}` }),
+    inherits ? annotate({ [ORIGINAL_UID_ANNOTATION]: takes.origin }) : NOTHING,
     ...nodes.flatMap(({ metadata, status }) => {
       const nodeId = takes.published.config.nodes.find(({ name }) => name === metadata.name)?.nodeId;
       if (nodeId === undefined || nodeId === status?.nodeId) return [];

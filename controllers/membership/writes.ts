@@ -72,7 +72,7 @@ function rolloutEvent(cluster: Cluster, { decision }: Plan, before: Published | 
   const details = { namespace, step, node, version: now?.version, admitted: now?.admitted };
   // Only the ConfigMap's bookkeeping changed, such as the Cluster's uid, so log it without a Kubernetes event.
   if (step === "Stable") return recordEvent(reason, undefined, details);
-  const isWarning = ["Revert", "Override", "Recover"].includes(step);
+  const isWarning = ["Revert", "Override", "Recover", "Suspend"].includes(step);
   const version = now?.version === before?.version ? "" : ` (version ${now?.version})`;
   const type = isWarning ? "Warning" : "Normal";
   return recordEvent(

@@ -35,10 +35,15 @@ export function stableUid({ metadata }: Pick<Guest, "metadata">): string {
   return /^[-0-9A-Za-z]{1,64}$/.test(original) ? original : (metadata.uid ?? "");
 }
 
-/** Whether the Backup was taken of this Guest, rather than of an earlier or another cluster's Guest of that name. */
+/** The uids that this guest's backups may record: its own, and those of the earlier Guests whose disks it adopted. */
+export function backupUidsOf(guest: Guest): string[] {
+  return [stableUid(guest), ...(guest.status?.adoptedFrom ?? [])];
+}
+
+/** Whether the Backup was taken of this guest, rather than of an unrelated one of that name. */
 export function isBackupOf({ spec, status }: Backup, guest: Guest): boolean {
   if (spec.guestName !== guest.metadata.name || status?.origin !== undefined) return false;
-  return status?.guestUid === undefined || status.guestUid === stableUid(guest);
+  return status?.guestUid === undefined || backupUidsOf(guest).includes(status.guestUid);
 }
 
 export function isDamaged(store: BackupStore): boolean {

@@ -11,9 +11,17 @@ export function isLeaving({ metadata, spec }: Pick<ClusterNode, "metadata" | "sp
   return metadata.deletionTimestamp !== undefined || spec.detach !== undefined;
 }
 
-/** Whether every ClusterNode of a multi-node cluster is being deleted. The controllers then remove no host. */
+/** Whether every ClusterNode is being deleted. The controllers then remove no host. */
 export function nobodyStays(nodes: readonly ClusterNode[]): boolean {
-  return nodes.length > 1 && nodes.every(({ metadata }) => metadata.deletionTimestamp !== undefined);
+  return nodes.length > 0 && nodes.every(({ metadata }) => metadata.deletionTimestamp !== undefined);
+}
+
+/** `kubectl delete -f` and GitOps tools delete the ClusterNodes one by one. Each may be the first of all for this long. */
+const DELETION_SPREAD_MS = 5_000;
+
+/** Whether the ClusterNode was deleted so recently that all others may follow. No guest or copy is touched meanwhile. */
+export function isJustDeleted({ metadata }: ClusterNode, wallMs: number): boolean {
+  return Math.abs(wallMs - Date.parse(metadata.deletionTimestamp ?? "")) < DELETION_SPREAD_MS;
 }
 
 /** Whether guests and copies must move off the node. */

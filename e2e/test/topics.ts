@@ -271,6 +271,7 @@ export const SUITES: Readonly<Record<string, Readonly<Record<string, Topic>>>> =
       ],
       also: [
         "simulator/scenarios.test.ts",
+        "simulator/manifests.test.ts",
         "simulator/remedies.test.ts",
         "simulator/fast-failover.test.ts",
         "simulator/cluster-shutdown.test.ts",

@@ -6,10 +6,11 @@ import { adopt, adoptGuest, adoptHost } from "./adopt.ts";
 const clusterWith = (...conditions: Pick<Condition, "type" | "status" | "reason" | "message">[]) =>
   ({ metadata: { name: "lab", namespace: "lab", uid: "c2" }, spec: {}, status: { conditions } }) as unknown as Cluster;
 
-function api(items: Cluster[]) {
+function api(clusters: Cluster[], guests = [], nodes = []) {
   const patches: object[] = [];
   const client = {
-    list: async () => ({ items }),
+    list: async ({ kind }) => ({ items: { Cluster: clusters, Guest: guests, ClusterNode: nodes }[kind] }),
+    get: async (_, { name }) => guests.find(({ metadata }) => metadata.name === name),
     mergePatch: async (_: unknown, __: unknown, patch: object) => void patches.push(patch),
   } as unknown as Parameters<typeof adopt>[0];
   return { client, patches };
@@ -35,6 +36,25 @@ test("a cluster that has its hosts needs no consent", async () => {
   await assert.rejects(adopt(client, "lab"), { reason: "NothingToAdopt" });
   await assert.rejects(adopt(api([]).client, "lab"), { reason: "NoCluster" });
   assert.deepEqual(patches, []);
+});
+
+test("one consent covers the recreated guests, but no import, restore or guest with another's disks", async () => {
+  const waiting = (name, annotations = {}) => ({
+    metadata: { name, uid: `${name}-2`, annotations },
+    status: { conditions: [{ type: "Ready", reason: "NotAdopted" }] },
+  });
+  const guests = ["web1", "web2", "imported", "renamed"].map((name) => waiting(name));
+  guests.push(waiting("restored", { "quorate.dev/restore": "r" }));
+  const sought = {
+    guests: ["web1", "web2", "imported", "restored", "former"].map((name) => ({ name, uids: [name] })),
+    disks: ["web1", "web2", undefined, "restored", "former"].map((uid) => ({ uid })),
+  };
+  const { client, patches } = api([clusterWith()], guests, [{ status: { sought } }]);
+  await adopt(client, "lab");
+  assert.deepEqual(
+    patches.map(({ metadata }) => metadata.uid),
+    ["web1-2", "web2-2"],
+  );
 });
 
 describe("a guest with older disks on the hosts", () => {

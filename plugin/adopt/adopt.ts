@@ -15,12 +15,14 @@ import { QuorateError } from "../../lib/errors.ts";
 import type { KubeApi } from "../../lib/kube/index.ts";
 import { notFound } from "../shared/failures.ts";
 import { AS_PLUGIN } from "../shared/field-manager.ts";
+import { recreatedGuests } from "./recreated.ts";
 
 type Api = Pick<KubeApi, "get" | "list" | "mergePatch">;
 
 /**
  * Allows a Cluster that waits with `Adopted=False` to manage hosts that already run corosync. The consent is an
- * annotation with the Cluster's uid, so it does not carry over to a recreated Cluster.
+ * annotation with the Cluster's uid, so it does not carry over to a recreated Cluster. If the Cluster has its hosts,
+ * all recreated Guests get their earlier disks.
  * @returns the message for the user
  * @throws QuorateError NoCluster, NothingToAdopt, or the reason of `Adopted` if more than consent is missing
  */
@@ -35,9 +37,13 @@ export async function adopt(client: Api, namespace: string): Promise<string> {
   const { name, uid } = (waiting ?? cluster).metadata;
   const condition = waiting?.status?.conditions?.find(({ type }) => type === ADOPTED);
   if (condition === undefined) {
+    const lines = [];
+    for (const { metadata } of await recreatedGuests(client, namespace))
+      lines.push(await adoptGuest(client, namespace, metadata.name, false));
+    if (lines.length > 0) return lines.join("\n");
     throw new QuorateError(
       "NothingToAdopt",
-      `Cluster "${name}" has its hosts, or its agents have not reported what their hosts run: see kubectl quorate status -n ${namespace}. For a guest: kubectl quorate adopt GUEST`,
+      `Cluster "${name}" has its hosts and no recreated Guest waits, or its agents have not reported what their hosts run: see kubectl quorate status -n ${namespace}. For a guest: kubectl quorate adopt GUEST`,
     );
   }
   if (condition.reason !== "NotAdopted")

@@ -5,6 +5,7 @@ import { usageError } from "../shared/failures.ts";
 import { examples } from "../shared/help.ts";
 import { addWaitFlags, type WaitFlags, waiterOf } from "../shared/waiting.ts";
 import { adopt, adoptGuest, adoptHost } from "./adopt.ts";
+import { awaitReports } from "./recreated.ts";
 import { waitForAdoption } from "./wait.ts";
 
 interface AdoptOptions extends WaitFlags {
@@ -17,9 +18,9 @@ export function addAdopting(top: Command): void {
   addWaitFlags(
     top
       .command("adopt")
-      .description("let a restored Cluster take over its hosts and guests, or a Guest its existing disks")
+      .description("let a recreated Cluster take over its hosts and guests, or recreated Guests their disks")
       .addHelpText("after", examples("adopt --wait", "adopt web1 --node n2"))
-      .argument("[guest]", "name of the Guest", objectName)
+      .argument("[guest]", "only this Guest", objectName)
       .option("--as-new", "the guest gets disks of its own, and the older ones stay as they are", false)
       .option("--node <node>", "use the data on this node, if the guest's disks are ambiguous", objectName)
       .option("--host <node>", "this host leaves its foreign corosync cluster, and joins", objectName),
@@ -31,10 +32,13 @@ export function addAdopting(top: Command): void {
       const { asNew, host, node } = options;
       if (node !== undefined && (guest === undefined || asNew))
         throw usageError("--node needs a guest, and excludes --as-new");
+      if (asNew && guest === undefined) throw usageError("--as-new needs a guest");
       if (host !== undefined && guest !== undefined) throw usageError("give a guest or --host, not both");
       if (host !== undefined) print(`${await adoptHost(client, namespace, host)}\n`);
-      else if (guest === undefined) print(`${await adopt(client, namespace)}\n`);
-      else print(`${await adoptGuest(client, namespace, guest, asNew, node)}\n`);
+      else if (guest === undefined) {
+        await awaitReports(client, namespace, waiterOf(options));
+        print(`${await adopt(client, namespace)}\n`);
+      } else print(`${await adoptGuest(client, namespace, guest, asNew, node)}\n`);
       if (options.wait) print(`${await waitForAdoption(at, guest, host, waiterOf(options))}\n`);
     }),
   );

@@ -1,11 +1,11 @@
-import { ADOPTED, CLUSTER_NODES, CLUSTERS, findCondition, GUESTS } from "../../crds/index.ts";
+import { ADOPTED, CLUSTER_NODES, CLUSTERS, decidedOf, findCondition, GUESTS, type Guest } from "../../crds/index.ts";
 import { findCluster } from "../shared/cluster-view.ts";
 import type { Connection } from "../shared/connection.ts";
 import { type Waiter, waitForObject } from "../shared/waiting.ts";
 
 /**
  * Waits for `kubectl quorate adopt` to take effect: until `guest` is bound to a node, or `host` has joined the cluster.
- * If neither is given, waits until the Cluster manages its hosts' existing corosync. Returns the message for the user.
+ * If neither is given, waits until the Cluster has its hosts and adopted guests. Returns the message for the user.
  */
 export async function waitForAdoption(
   at: Connection,
@@ -27,9 +27,16 @@ export async function waitForAdoption(
       return undefined;
     });
   const { name } = (await findCluster(at.client, at.namespace)).metadata;
-  return waitForObject(at, { type: CLUSTERS, name }, waiter, (cluster, report) => {
-    if (findCondition(cluster, ADOPTED)?.status === "True") return `Cluster "${name}" has adopted its hosts`;
-    report(`${name}: adopting its hosts`);
+  return waitForObject(at, { type: CLUSTERS, name }, waiter, async (cluster, report) => {
+    const { items } = await at.client.list(GUESTS, { namespace: at.namespace });
+    const isPending = (guest: Guest) =>
+      decidedOf(guest) === "Adopt" && findCondition(guest, "Ready")?.reason === "NotAdopted";
+    if (
+      findCondition(cluster, ADOPTED)?.status === "True" &&
+      !items.some((guest) => !guest.status?.nodeName && isPending(guest))
+    )
+      return `Cluster "${name}" has adopted its hosts`;
+    report(`${name}: adopting its hosts and guests`);
     return undefined;
   });
 }

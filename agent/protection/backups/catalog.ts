@@ -4,9 +4,12 @@ import {
   BACKUPS,
   type Backup,
   type BackupStore,
+  backupUidsOf,
   GUESTS,
+  type Guest,
   hadDisks,
   hasEnded,
+  MIRROR_ANNOTATION,
   RESTORES,
   stableUid,
   unfilledVolumes,
@@ -25,7 +28,10 @@ export async function objectsOf({ client, namespace }: BackupParts, store: Backu
 export function isForeign(parts: BackupParts, { namespace, cluster, guest, uid }: StoredBackup): boolean {
   if (namespace !== parts.namespace) return true;
   const present = parts.caches.guest(guest);
-  if (present !== undefined && stableUid(present) === uid) return false;
+  // A promoted guest has adopted the uid that it has at the other site, which may use the same repository.
+  const mirrorId = present?.metadata.annotations?.[MIRROR_ANNOTATION];
+  const isOwn = (own: Guest) => uid === stableUid(own) || (uid !== mirrorId && backupUidsOf(own).includes(uid ?? ""));
+  if (present !== undefined && isOwn(present)) return false;
   return cluster !== undefined && cluster !== clusterUidOf(parts);
 }
 
@@ -105,6 +111,7 @@ function ownerOf(parts: BackupParts, found: StoredBackup) {
  * cluster's backup becomes this one's when that cluster is recovered here from an export.
  */
 async function updateOwner(parts: BackupParts, object: Backup, found: StoredBackup): Promise<void> {
+  if (clusterUidOf(parts) === undefined) return;
   const owner = ownerOf(parts, found);
   const { guestUid, clusterUid, origin = null } = object.status ?? {};
   if (guestUid === owner.guestUid && clusterUid === owner.clusterUid && origin === owner.origin) return;

@@ -9,7 +9,6 @@ import {
   isDamaged,
   isUnverified,
   pastMs,
-  stableUid,
 } from "../../../crds/index.ts";
 import { classify, QuorateError } from "../../../lib/errors.ts";
 import { execute, remove, rfc3339 } from "../../../lib/kube/index.ts";
@@ -88,7 +87,7 @@ async function unwantedIds(
     cluster: await currentCluster(parts),
     objects,
     policies: policies.filter(({ spec }) => spec.storeName === store.metadata.name),
-    guests: new Set(caches.guests().map(stableUid)),
+    guests: caches.guests(),
     isPaused,
     wallMs: expiryTimeMs(clock),
   }).map(({ id }) => id);

@@ -16,7 +16,7 @@ const made = (name: string, days: number, more: object = {}) => ({
   ...more,
 });
 const policies = [{ metadata: { name: "p" }, spec: { retention: { last: 1 } } }];
-const guests = new Set(["web", "db"]);
+const guests = ["web", "db"].map((name) => ({ metadata: { name, uid: name } }));
 const removed = (stored: object[], more: object = {}) =>
   expired({ stored, objects: [], policies, guests, isPaused: false, wallMs: NOW, ...more } as never).map(
     ({ name }) => name,
@@ -53,11 +53,18 @@ test("a recreated guest displaces no backup of its predecessor", () => {
   assert.deepEqual(removed([...earlier, made("blank", 1), made("blank too", 2)]), ["blank too"]);
 });
 
+test("a guest that has adopted its predecessor's disks continues its backups", () => {
+  const adopted = (name) => ({ guests: [{ metadata: { name, uid: "web" }, status: { adoptedFrom: ["earlier"] } }] });
+  const stored = [made("old", 9, { guest: "web", uid: "earlier" }), made("new", 1, { guest: "web" })];
+  assert.deepEqual(removed(stored, adopted("web")), ["old"]);
+  assert.deepEqual(removed(stored, adopted("renamed")), []);
+});
+
 test("an exported guest that begins with empty disks pushes out no backup of the lost ones", () => {
   const exported = { "quorate.dev/original-uid": "web" };
   const afterBackup = (annotations) => {
     const uid = stableUid({ metadata: { uid: "applied", annotations } });
-    return removed([made("real", 9), made("next", 1, { uid })], { guests: new Set([uid]) });
+    return removed([made("real", 9), made("next", 1, { uid })], { guests: [{ metadata: { name: "web", uid } }] });
   };
   assert.deepEqual(afterBackup({ ...exported, "quorate.dev/adopt": "applied" }), ["real"]);
   assert.deepEqual(afterBackup({ ...exported, "quorate.dev/adopt": "new/applied" }), []);

@@ -2,10 +2,14 @@
 import {
   type Backup,
   type BackupPolicy,
+  backupUidsOf,
   type Cluster,
+  type Guest,
+  guestsByName,
   hasEnded,
   isKeptAfterRestore,
   retained,
+  stableUid,
 } from "../../../crds/index.ts";
 import type { ObjectMeta } from "../../../lib/kube/index.ts";
 import { FILES_FORMAT, FORMAT, type StoredBackup } from "./format.ts";
@@ -19,8 +23,8 @@ export interface StoreContent {
   readonly cluster: Cluster | undefined;
   readonly objects: readonly Backup[];
   readonly policies: readonly BackupPolicy[];
-  /** The uids of existing Guests. A deleted guest's backups never expire, as they may be its only remaining data. */
-  readonly guests: ReadonlySet<string | undefined>;
+  /** A deleted guest's backups never expire, as they may be its only remaining data. */
+  readonly guests: readonly Guest[];
   /** Suspends retention, as for a damaged store. Backups with `spec.state: Discarded` are still removed. */
   readonly isPaused: boolean;
   readonly wallMs: number;
@@ -40,9 +44,15 @@ export function expired({
   const known = stored.filter(({ format }) => format === FORMAT || format === FILES_FORMAT);
   const untouched = known.filter(({ isRewritten }) => !isRewritten);
   const good = untouched.filter(({ id, isComplete }) => isComplete && !discarded.has(id));
+  const present = new Set<string | undefined>(guests.map(stableUid));
+  // The backups of an earlier Guest whose disks a guest has adopted form one series with its own.
+  const uidOf = ({ guest: name, uid }: StoredBackup) => {
+    const guest = guestsByName(guests).get(name);
+    return guest !== undefined && backupUidsOf(guest).includes(uid ?? "") ? stableUid(guest) : uid;
+  };
   const old = (isPaused ? [] : policies).flatMap(({ metadata, spec: { retention, timeZone } }) => {
-    const own = good.filter(({ policy, uid }) => policy === metadata.name && guests.has(uid));
-    return [...Map.groupBy(own, ({ guest, uid }) => `${guest} ${uid}`).values()].flatMap((guestBackups) => {
+    const own = good.filter((each) => each.policy === metadata.name && present.has(uidOf(each)));
+    return [...Map.groupBy(own, (each) => `${each.guest} ${uidOf(each)}`).values()].flatMap((guestBackups) => {
       const kept = retention && retained(guestBackups, ({ timeMs }) => timeMs, retention, timeZone, wallMs);
       return guestBackups.filter(
         (each) => kept?.has(each) === false && !isKeptAfterRestore(cluster, each.timeMs, wallMs),

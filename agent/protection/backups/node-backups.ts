@@ -22,7 +22,7 @@ import type { Collaborators, ContextOf } from "../../context.ts";
 import { KeyedMutex, patchStatus, watchOf } from "../../runtime/index.ts";
 import type { BackupChoice, VolumeOrder } from "../snapshots/index.ts";
 import { closeLeftSnapshots, releaseSnapshots, takeSnapshot, upload } from "./backup-work.ts";
-import { type BackupParts, phaseOf, STATE } from "./parts.ts";
+import { type BackupParts, clusterUidOf, phaseOf, STATE } from "./parts.ts";
 import { removeLeftAccess } from "./repository.ts";
 import {
   fillFromBackup,
@@ -139,12 +139,13 @@ export class NodeBackups {
     this.#queue.sync(fingerprints, (key) => !this.#wanted.has(key));
   }
 
-  /** Reconciles when a guest arrives or leaves, because its disks may bring snapshots that no Backup needs. */
+  /** Reconciles after an adoption, and when a guest arrives or leaves: its disks may bring unneeded snapshots. */
   #followGuests(): void {
     if (!this.#backups.synced) return;
     const arrived = this.#guestsHere().filter(({ status }) => status?.lastNodeName === this.#parts.node);
     const before = this.#arrived;
-    this.#arrived = arrived.map((guest) => `${releaseKey(guest)} ${guest.status?.volumes?.length}`).join();
+    const guests = arrived.map((guest) => `${releaseKey(guest)} ${guest.status?.volumes?.length}`);
+    this.#arrived = [clusterUidOf(this.#parts), ...guests].join();
     if (this.#arrived !== before) this.#reconcile();
   }
 
@@ -154,9 +155,11 @@ export class NodeBackups {
   }
 
   #ofStores(): [string, Task][] {
+    // Whose backups a store has depends on the Cluster, which may be adopted after the store was first listed.
+    const cluster = clusterUidOf(this.#parts) ?? "";
     return this.#mine(this.#stores).map((store) => [
       `store ${store.metadata.uid}`,
-      { fingerprint: store.status?.request ?? "", work: (signal) => serveStore(this.#parts, store, signal) },
+      { fingerprint: `${store.status?.request} ${cluster}`, work: (signal) => serveStore(this.#parts, store, signal) },
     ]);
   }
 

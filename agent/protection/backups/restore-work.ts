@@ -1,6 +1,7 @@
 /** Restores from backups. Disks are downloaded to scratch space first, so a failed download changes nothing. */
 import {
   BACKUPS,
+  backupUidsOf,
   type ClusterStorage,
   DRILL_LABEL,
   GUESTS,
@@ -11,7 +12,6 @@ import {
   RESTORE_ANNOTATION,
   RESTORES,
   type Restore,
-  stableUid,
 } from "../../../crds/index.ts";
 import { classify, QuorateError } from "../../../lib/errors.ts";
 import { rfc3339 } from "../../../lib/kube/index.ts";
@@ -343,7 +343,10 @@ function wantedBackup(
   const original = guestName === metadata.name ? undefined : parts.caches.guest(guestName);
   if (original === undefined) return wanted;
   const isDrill = metadata.labels?.[DRILL_LABEL] !== undefined;
-  return { ...wanted, accepts: (each) => (isDrill ? each.uid === stableUid(original) : !isForeign(parts, each)) };
+  return {
+    ...wanted,
+    accepts: (each) => (isDrill ? backupUidsOf(original).includes(each.uid ?? "") : !isForeign(parts, each)),
+  };
 }
 
 async function removeDownload({ host, log }: BackupParts, vmid: number, configs: readonly ClusterStorage[]) {
