@@ -230,6 +230,14 @@ spec:
                   type: integer
                   format: int32
                   description: How many guests it selects.
+                observedRetention:
+                  type: string
+                  maxLength: 1024
+                  description: The retention, schedule and time zone that the controller saw last, as JSON.
+                retentionChangeTime:
+                  type: string
+                  format: date-time
+                  description: When the retention last became shorter. For a day, it removes nothing that was made before.
                 lastScheduleTime:
                   type: string
                   format: date-time
@@ -243,7 +251,7 @@ spec:
                   maxItems: 32
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys: [type]
-                  description: 'Ready: it can run, and the last backup of each guest succeeded. Fresh: no backup is six hours overdue.'
+                  description: 'Ready: it can run, and the last backup of each guest succeeded. Fresh: no backup is six hours overdue. RemovalPending, if present: a shorter retention waits.'
                   items:
                     title: Condition
                     type: object

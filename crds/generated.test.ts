@@ -159,7 +159,7 @@ test("a policy's settings have the same schema as in the objects that it creates
   const fieldsOf = (kind: string) =>
     schemaOf(crdManifests().find(({ spec }) => spec.names.kind === kind) as CrdManifest).properties?.spec?.properties ??
     {};
-  const { guestSelector: _, ...ofHa } = fieldsOf("HAPolicy");
+  const { guestSelector: _, priority: _priority, removalDelaySeconds: _delay, ...ofHa } = fieldsOf("HAPolicy");
   assert.deepEqual(ofHa, fieldsOf("HAResource"));
   const job = fieldsOf("ReplicationJob");
   const policy = fieldsOf("ReplicationPolicy");

@@ -216,6 +216,10 @@ spec:
                         type: string
                         maxLength: 200
                         description: One boot of a host.
+                retentionChangeTime:
+                  type: string
+                  format: date-time
+                  description: Since when the Mirror asks for a shorter retention than the settings have. It applies a day later.
                 settings:
                   title: MirrorSettings
                   type: object

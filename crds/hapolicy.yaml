@@ -39,7 +39,7 @@ spec:
           type: integer
           jsonPath: .status.overlapping
           priority: 1
-          description: How many guests it leaves to older policies.
+          description: How many guests it leaves to other policies.
         - name: Reason
           type: string
           jsonPath: .status.conditions[?(@.type=="Ready")].reason
@@ -53,8 +53,8 @@ spec:
           title: HAPolicy
           type: object
           description: >-
-            Puts all guests with certain labels under HA: it makes and owns an HAResource for each. HAResources that were made by hand are not touched.
-            Deleting the policy takes its guests out of HA and does not touch them.
+            Puts all guests with certain labels under HA: it makes an HAResource for each. HAResources that were made by hand are not touched.
+            A guest that has run and is stopped stays stopped. Deleting the policy takes its guests out of HA after a day, and does not touch them.
           required: [spec]
           x-kubernetes-validations:
             - rule: self.metadata.name.size() <= 63
@@ -76,13 +76,13 @@ spec:
               title: HAPolicySpec
               type: object
               required: [guestSelector]
-              description: Which guests are under HA, and what is wanted of each. The fields are those of an HAResource.
+              description: Which guests are under HA, and what is wanted of each. Most fields are those of an HAResource.
               properties:
                 guestSelector:
                   title: LabelSelector
                   type: object
                   description: >-
-                    Labels of the Guests that it is for. {} selects all of the namespace. Of several policies that select a guest, the oldest has it.
+                    Labels of the Guests that it is for. {} selects all of the namespace.
                   properties:
                     matchLabels:
                       type: object
@@ -143,6 +143,21 @@ spec:
                               x-kubernetes-validations:
                                 - rule: self.matches('^([A-Za-z0-9]([A-Za-z0-9_.-]*[A-Za-z0-9])?)?$')
                                   message: no label has such a value; use letters, digits and inner hyphens, dots and underscores
+                priority:
+                  type: integer
+                  format: int32
+                  minimum: -1000
+                  maximum: 1000
+                  description: >-
+                    Of several policies that select a guest, the one with the highest priority has it. Among equal ones, the stronger protection decides,
+                    and then the first name. Default 0.
+                removalDelaySeconds:
+                  type: integer
+                  format: int32
+                  minimum: 0
+                  maximum: 2592000
+                  description: >-
+                    How long a guest keeps its HAResource when no policy selects it any more, so that a mistake can be corrected. Default 86400, a day.
                 state:
                   title: RequestedState
                   type: string
@@ -235,7 +250,7 @@ spec:
                 overlapping:
                   type: integer
                   format: int32
-                  description: Guests that it selects and that an older policy has.
+                  description: Guests that it selects and that another policy has.
                 conditions:
                   type: array
                   maxItems: 32

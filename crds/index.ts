@@ -69,7 +69,10 @@ export {
   POLICY_LABEL,
   POLICY_SETTINGS_ANNOTATION,
   PROVISIONED_ANNOTATION,
+  REMOVAL_DELAY_ANNOTATION,
   RESERVED_VMIDS_ANNOTATION,
+  RETENTION_CHANGE_ANNOTATION,
+  RETENTION_CONFIRMED_ANNOTATION,
   RETIRE_AUTHORITY_ANNOTATION,
   SHOWN_EVERY_SECONDS,
   STORAGE_IN_USE,
@@ -137,6 +140,7 @@ export {
 } from "./rules/export.ts";
 export { FAST_FAILOVER } from "./rules/fast-failover.ts";
 export { FENCE_ANNOTATION, type FenceRequest, formatFenceRequest, parseFenceRequest } from "./rules/fence-request.ts";
+export * from "./rules/generated.ts";
 export {
   awaitsImport,
   awaitsSource,
@@ -278,6 +282,8 @@ export {
   VANISHED_ANNOTATION,
 } from "./rules/node-lease.ts";
 export { placedSpec } from "./rules/placed-spec.ts";
+export * from "./rules/policies.ts";
+export { pendingRemovals } from "./rules/policy-problems.ts";
 export {
   findIncidents,
   findProblems,
@@ -299,8 +305,9 @@ export {
   type Selectable,
 } from "./rules/resolved-rules.ts";
 export { hasKeepRule, type KeepRules, retained } from "./rules/retention.ts";
+export * from "./rules/retention-delay.ts";
 export { isJustCreated, ROUTINE_WAIT_MS } from "./rules/routine-waits.ts";
-export { isSelected, type Selector } from "./rules/selector.ts";
+export { isSelected, nothingSelected, type Selector } from "./rules/selector.ts";
 export {
   CONSOLE_PRINTED,
   CONSOLE_TEXT_ANNOTATION,

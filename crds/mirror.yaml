@@ -102,7 +102,7 @@ spec:
                 guestSelector:
                   title: LabelSelector
                   type: object
-                  description: Labels of the Guests, in place of guestNames. {} selects all of the namespace. Of several Mirrors that select a guest, the oldest has it.
+                  description: Labels of the Guests, in place of guestNames. {} selects all of the namespace.
                   properties:
                     matchLabels:
                       type: object
@@ -165,6 +165,14 @@ spec:
                               x-kubernetes-validations:
                                 - rule: self.matches('^([A-Za-z0-9]([A-Za-z0-9_.-]*[A-Za-z0-9])?)?$')
                                   message: no label has such a value; use letters, digits and inner hyphens, dots and underscores
+                priority:
+                  type: integer
+                  format: int32
+                  minimum: -1000
+                  maximum: 1000
+                  description: >-
+                    Of several Mirrors that select a guest, the one with the highest priority has it. Among equal ones, the shorter period decides,
+                    and then the first name. Default 0.
                 schedule:
                   type: string
                   minLength: 1

@@ -45,8 +45,17 @@ export const POLICY_LABEL = "quorate.dev/policy";
 /** Annotation of an object that a policy created: the settings last applied, as JSON, to detect manual changes. */
 export const POLICY_SETTINGS_ANNOTATION = "quorate.dev/policy-settings";
 
-/** Annotation of a ReplicationJob of a policy: since when no policy selects its guest, RFC 3339. */
+/** Annotation of an object that a policy created: since when no policy asks for it, RFC 3339. */
 export const UNSELECTED_ANNOTATION = "quorate.dev/unselected-since";
+
+/** Annotation of an object that a policy created: the policy's `removalDelaySeconds`, which must outlast the policy. */
+export const REMOVAL_DELAY_ANNOTATION = "quorate.dev/removal-delay-seconds";
+
+/** Annotation of a ReplicationJob of a policy: since when the policy asks for a shorter retention, RFC 3339. */
+export const RETENTION_CHANGE_ANNOTATION = "quorate.dev/retention-change-time";
+
+/** Annotation of a policy or Mirror: a user confirms the changes of its retention up to this time, RFC 3339. */
+export const RETENTION_CONFIRMED_ANNOTATION = "quorate.dev/retention-confirmed";
 
 /** The `signerName` of the CertificateSigningRequests for the TLS certificates that agents use with each other. */
 export const AGENT_SIGNER = "quorate.dev/agent";

@@ -6011,8 +6011,8 @@ export interface TransferProgress {
 }
 
 /**
- * Replicates all guests with certain labels: it chooses the target nodes, and makes and owns a ReplicationJob for each
- * guest and target. Jobs that were made by hand are not touched.
+ * Replicates all guests with certain labels: it chooses the target nodes, and makes a ReplicationJob for each guest
+ * and target. Jobs that were made by hand are not touched.
  */
 export interface ReplicationPolicy {
   apiVersion: "quorate.dev/v1alpha1";
@@ -6033,10 +6033,14 @@ export interface ReplicationPolicy {
  */
 export interface ReplicationPolicySpec {
   /**
-   * Labels of the Guests that it is for. {} selects all of the namespace. Of several policies that select a guest, the
-   * oldest has it.
+   * Labels of the Guests that it is for. {} selects all of the namespace.
    */
   guestSelector: LabelSelector;
+  /**
+   * Of several policies that select a guest, the one with the highest priority has it. Among equal ones, the stronger
+   * protection decides, and then the first name. Default 0.
+   */
+  priority?: number;
   /**
    * Which nodes get the copies. Default: one other node for each guest. They are chosen for each guest so that the
    * guests of one node have their copies on many others, and stay as long as they fit.
@@ -6097,8 +6101,9 @@ export interface ReplicationPolicySpec {
    */
   maxDataAgeSeconds?: number;
   /**
-   * How long the jobs of a guest run on when no policy selects it any more. Then they are deleted with their copies. So
-   * a mistake in a selector or in labels can be corrected before anything is lost. Default 86400, a day.
+   * How long a job keeps running when no policy selects its guest any more, or the policy asks for fewer or other
+   * copies. Then it is deleted with its copy. So a mistake can be corrected before anything is lost. Default 86400, a
+   * day.
    */
   removalDelaySeconds: number;
 }
@@ -6145,12 +6150,12 @@ export interface ReplicationPolicyStatus {
    */
   stale?: number;
   /**
-   * Guests that it selects and that an older policy has.
+   * Guests that it selects and that another policy has.
    */
   overlapping?: number;
   /**
    * Current conditions: Ready (every guest has its copies), Fresh (no copy is older than spec.maxDataAgeSeconds),
-   * RemovalPending (jobs of guests that no policy selects any more will be deleted; the message has the time).
+   * RemovalPending (jobs that no policy asks for any more will be deleted; the message has the time).
    */
   conditions?: Condition[];
 }
@@ -6747,6 +6752,14 @@ export interface SnapshotPolicyStatus {
    */
   guests?: number;
   /**
+   * The retention, schedule and time zone that the controller saw last, as JSON.
+   */
+  observedRetention?: string;
+  /**
+   * When the retention last became shorter. For a day, it removes nothing that was made before.
+   */
+  retentionChangeTime?: string;
+  /**
    * When it last requested snapshots.
    */
   lastScheduleTime?: string;
@@ -6755,7 +6768,8 @@ export interface SnapshotPolicyStatus {
    */
   nextScheduleTime?: string;
   /**
-   * Current conditions: Ready (the schedule is valid, and no snapshot has failed).
+   * Current conditions: Ready (the schedule is valid, and no snapshot has failed), RemovalPending (a shorter retention
+   * waits; absent otherwise).
    */
   conditions?: Condition[];
 }
@@ -6953,14 +6967,15 @@ export type DrillOutcome = "Passed" | "Failed";
 export const DrillOutcome = ["Passed", "Failed"] as const;
 
 /**
- * Puts all guests with certain labels under HA: it makes and owns an HAResource for each. HAResources that were made
- * by hand are not touched. Deleting the policy takes its guests out of HA and does not touch them.
+ * Puts all guests with certain labels under HA: it makes an HAResource for each. HAResources that were made by hand
+ * are not touched. A guest that has run and is stopped stays stopped. Deleting the policy takes its guests out of HA
+ * after a day, and does not touch them.
  */
 export interface HAPolicy {
   apiVersion: "quorate.dev/v1alpha1";
   kind: "HAPolicy";
   /**
-   * Which guests are under HA, and what is wanted of each. The fields are those of an HAResource.
+   * Which guests are under HA, and what is wanted of each. Most fields are those of an HAResource.
    */
   spec: HAPolicySpec;
   /**
@@ -6971,14 +6986,23 @@ export interface HAPolicy {
 }
 
 /**
- * Which guests are under HA, and what is wanted of each. The fields are those of an HAResource.
+ * Which guests are under HA, and what is wanted of each. Most fields are those of an HAResource.
  */
 export interface HAPolicySpec {
   /**
-   * Labels of the Guests that it is for. {} selects all of the namespace. Of several policies that select a guest, the
-   * oldest has it.
+   * Labels of the Guests that it is for. {} selects all of the namespace.
    */
   guestSelector: LabelSelector;
+  /**
+   * Of several policies that select a guest, the one with the highest priority has it. Among equal ones, the stronger
+   * protection decides, and then the first name. Default 0.
+   */
+  priority?: number;
+  /**
+   * How long a guest keeps its HAResource when no policy selects it any more, so that a mistake can be corrected.
+   * Default 86400, a day.
+   */
+  removalDelaySeconds?: number;
   /**
    * Started: keep it running, somewhere. Stopped: keep it stopped, and move it off dead nodes. Disabled: stop it and
    * leave it; also the way out of the state Error. Ignored: as if it were not under HA. Default Started.
@@ -7045,7 +7069,7 @@ export interface HAPolicyStatus {
    */
   ready?: number;
   /**
-   * Guests that it selects and that an older policy has.
+   * Guests that it selects and that another policy has.
    */
   overlapping?: number;
   /**
@@ -7646,6 +7670,14 @@ export interface BackupPolicyStatus {
    */
   guests?: number;
   /**
+   * The retention, schedule and time zone that the controller saw last, as JSON.
+   */
+  observedRetention?: string;
+  /**
+   * When the retention last became shorter. For a day, it removes nothing that was made before.
+   */
+  retentionChangeTime?: string;
+  /**
    * When it was last due.
    */
   lastScheduleTime?: string;
@@ -7655,6 +7687,7 @@ export interface BackupPolicyStatus {
   nextScheduleTime?: string;
   /**
    * Ready: it can run, and the last backup of each guest succeeded. Fresh: no backup is six hours overdue.
+   * RemovalPending, if present: a shorter retention waits.
    */
   conditions?: Condition[];
 }
@@ -8102,10 +8135,14 @@ export interface MirrorSpec {
    */
   guestNames?: string[];
   /**
-   * Labels of the Guests, in place of guestNames. {} selects all of the namespace. Of several Mirrors that select a
-   * guest, the oldest has it.
+   * Labels of the Guests, in place of guestNames. {} selects all of the namespace.
    */
   guestSelector?: LabelSelector;
+  /**
+   * Of several Mirrors that select a guest, the one with the highest priority has it. Among equal ones, the shorter
+   * period decides, and then the first name. Default 0.
+   */
+  priority?: number;
   /**
    * When the guests are sent, in the format of a ReplicationJob, such as "* /5" or "22:30". Default * /15, every 15
    * minutes.
@@ -8286,6 +8323,10 @@ export interface GuestMirrorStatus {
    * The guest may start while one of the witnesses is up. Absent while the site waits for its peer.
    */
   clearance?: MirrorClearance;
+  /**
+   * Since when the Mirror asks for a shorter retention than the settings have. It applies a day later.
+   */
+  retentionChangeTime?: string;
   /**
    * The settings in force: those of the Mirror here, or else those that the peer sent.
    */

@@ -9,7 +9,9 @@ import {
   POLICY_LABEL,
   POLICY_SETTINGS_ANNOTATION,
   PROVISIONED_ANNOTATION,
+  REMOVAL_DELAY_ANNOTATION,
   RESERVED_VMIDS_ANNOTATION,
+  RETENTION_CHANGE_ANNOTATION,
   UNSELECTED_ANNOTATION,
   USED_VMIDS_ANNOTATION,
 } from "./names.ts";
@@ -100,6 +102,8 @@ const POLICIES = { manager: MANAGERS.policies, who: "policy controller" };
 const POLICY_MARKS = [
   `metadata.labels[${POLICY_LABEL}]`,
   annotation(POLICY_SETTINGS_ANNOTATION),
+  annotation(REMOVAL_DELAY_ANNOTATION),
+  annotation(UNSELECTED_ANNOTATION),
   "metadata.ownerReferences",
 ];
 const SNAPSHOTS = { manager: MANAGERS.snapshots, who: "snapshots controller" };
@@ -277,7 +281,7 @@ export const WRITERS: readonly Writer[] = [
   {
     kind: "ReplicationJob",
     ...POLICIES,
-    owns: [...POLICY_MARKS, annotation(UNSELECTED_ANNOTATION), "spec"],
+    owns: [...POLICY_MARKS, annotation(RETENTION_CHANGE_ANNOTATION), "spec"],
     creates: true,
     deletes: true,
   },
@@ -374,7 +378,16 @@ export const WRITERS: readonly Writer[] = [
       "metadata.finalizers",
       "spec",
       ...status("observedGeneration", "role", "phase", "epoch", "mirrorName", "guestUid", "vmid", "nodeNames"),
-      ...status("request", "handover", "contactRequest", "clearance", "settings", "definition", "nextSyncTime"),
+      ...status(
+        "request",
+        "handover",
+        "contactRequest",
+        "clearance",
+        "settings",
+        "retentionChangeTime",
+        "definition",
+        "nextSyncTime",
+      ),
       ...status(
         "copiedDefinition",
         "laggingDefinition",

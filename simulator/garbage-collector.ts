@@ -1,5 +1,5 @@
-/** Simulates the garbage collector of Kubernetes for the objects that a ClusterNode or a ReplicationPolicy owns. */
-import { DISK_INVENTORIES, RECOVERY_POINTS, REPLICATION_JOBS } from "../crds/index.ts";
+/** Simulates the garbage collector of Kubernetes for the objects that a ClusterNode owns. */
+import { DISK_INVENTORIES, RECOVERY_POINTS } from "../crds/index.ts";
 import type { ResourceType } from "../lib/kube/index.ts";
 import { remove } from "./administration.ts";
 import type { StoreWrite } from "./api/memory-api.ts";
@@ -8,7 +8,6 @@ import type { Stage } from "./stage.ts";
 /** By the owner's kind. */
 const DEPENDENTS: Readonly<Record<string, readonly ResourceType[]>> = {
   ClusterNode: [DISK_INVENTORIES, RECOVERY_POINTS],
-  ReplicationPolicy: [REPLICATION_JOBS],
 };
 const DELAY_MS = 500;
 

@@ -4,6 +4,7 @@
  *
  * - guest.runs-twice: a guest runs on two hosts, neither of which is frozen.
  * - guest.started-without-lease: a guest started on a node whose agent does not hold its Lease.
+ * - guest.started-unasked: in an ordinary world, a guest that a person stopped was started without a person's start.
  * - guest.not-running: a guest that should run is not up on its node at the scenario's deadline (`settled_at`).
  * - guest.no-remedy: a guest that waits shows no remedy, or stays down after it. See remedies.ts.
  * - guest.in-error: a guest is in the state Error, although none of its starts, stops or moves failed.
@@ -109,6 +110,18 @@ export class Invariants {
     const shown = { node, holder, deletedAt: lease ? undefined : this.#deletedAt.get(`${node}/${bootOf(node)}`) };
     this.#judge.check("guest.started-without-lease", id, holder !== `${node}/${bootOf(node)}` && shown);
     if (!guests.onSeveral.has(id)) this.#judge.check("guest.runs-twice", id);
+    if (this.#parts.scenario.cluster.ordinary)
+      this.#judge.check("guest.started-unasked", id, this.#isStoppedByPerson(id) && { node });
+  }
+
+  /** A manifest that has the guest's HAResource asks for its state again. One that has only an HAPolicy does not. */
+  #isStoppedByPerson(id: string): boolean {
+    const hasPolicy = this.#parts.scenario.services[id]?.ha_policy === true;
+    const last = this.#judge.ops.findLast(({ op, service = id }) => {
+      const isManifest = op === "guest.apply" || op === "objects.reapply";
+      return service === id && (op === "service.want" || (isManifest && !hasPolicy));
+    });
+    return last?.state === "stopped";
   }
 
   /** Checks each write to the API server. */

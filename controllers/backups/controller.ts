@@ -48,7 +48,7 @@ export function backupsController(): Controller<never, Record<never, never>> {
       return {
         work: apart(
           ...backupStores.flatMap((store) => planStore(world, store)),
-          ...backupPolicies.flatMap((policy) => planPolicy(scheduled, policy)),
+          ...backupPolicies.flatMap((policy) => planPolicy(scheduled, policy, world.guests)),
           ...planBackups(world),
           ...open.map((restore) => attempt(() => inOrder(...planRestore(world, restore)))),
         ),

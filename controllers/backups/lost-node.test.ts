@@ -35,8 +35,8 @@ test("a scheduled backup keeps its retries until the guest has a node that answe
       },
       spec: { guestSelector: {}, storeName: "vault", schedule: "02:00", timeZone: "UTC" },
     };
-    const { status } = planPolicy(world, policy)[0].object;
-    return planPolicy(world, { ...policy, status }).map(({ object }) => object.metadata.name);
+    const { status } = planPolicy(world, policy, world.guests)[0].object;
+    return planPolicy(world, { ...policy, status }, world.guests).map(({ object }) => object.metadata.name);
   };
   const retry = ["web1-nightly-20260101-023000-2"];
   assert.deepEqual(createdIn(worldWith("n1", "n1", [failed])), []);

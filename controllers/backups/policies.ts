@@ -8,16 +8,24 @@ import {
   type Backup,
   type BackupPolicy,
   type BackupStore,
+  backupMadeMs,
   findCondition,
   type Guest,
   hasEnded,
   isDamaged,
   isInFuture,
+  isKeptAfterChange,
   isSelected,
   isUnverified,
   MANAGERS,
+  nothingSelected,
   pastMs,
   REFRESH_ANNOTATION,
+  RETENTION_CONFIRMED_ANNOTATION,
+  retained,
+  retentionChangeMs,
+  retentionNotice,
+  retentionStatus,
   VERIFY_ANNOTATION,
 } from "../../crds/index.ts";
 import { applyStatus, create, identityOf, rfc3339 } from "../../lib/kube/index.ts";
@@ -33,7 +41,8 @@ const TRIES = 3;
 const RETRY_MS = 300_000;
 const HOUR_MS = 3_600_000;
 
-export function planPolicy(world: World, policy: BackupPolicy): Work[] {
+/** @param everyGuest the namespace's Guests, including the standbys that `world` leaves out */
+export function planPolicy(world: World, policy: BackupPolicy, everyGuest: readonly Guest[]): Work[] {
   const { metadata, spec, status } = policy;
   const guests = world.guests.filter((guest) => isSelected(spec.guestSelector, guest) && hasData(guest));
   const own = (guest: Guest) => backupsOf(world, guest).filter((each) => each.spec.policyName === metadata.name);
@@ -43,21 +52,36 @@ export function planPolicy(world: World, policy: BackupPolicy): Work[] {
   const failed = guests
     .flatMap((guest) => newest(world, own(guest).filter(hasEnded)) ?? [])
     .filter((each) => each.status?.phase === "Failed");
-  const why = problem ?? (failed[0] && failure(failed[0], failed.length));
+  const unmatched = spec.suspend ? undefined : nothingSelected(spec.guestSelector, everyGuest);
+  const why = problem ?? unmatched ?? (failed[0] && failure(failed[0], failed.length));
   const fine = { reason: spec.suspend ? "Suspended" : "Scheduled", message: `it selects ${guests.length} guests` };
   const ready = { type: "Ready", status: why === undefined ? "True" : "False", ...(why ?? fine) } as const;
   const fresh = freshness(agesOf(policy, guests, world.backups, world.wallMs), world.wallMs);
+  const isDelayed = problem === undefined && everyGuest.some((guest) => keepsMore(policy, own(guest), world.wallMs));
+  const notice = isDelayed ? [retentionNotice("BackupPolicy", metadata, retentionChangeMs(policy, world.wallMs))] : [];
   const wanted = {
     observedGeneration: metadata.generation ?? 0,
     guests: guests.length,
     ...times,
-    conditions: conditionsOf([ready, fresh], status?.conditions, metadata.generation, rfc3339(world.wallMs)),
+    ...retentionStatus(policy, world.wallMs),
+    conditions: conditionsOf([ready, fresh, ...notice], status?.conditions, metadata.generation, rfc3339(world.wallMs)),
   };
   if (!isDeepStrictEqual(wanted, status))
     return [applyStatus(BACKUP_POLICIES, { metadata: identityOf(policy), status: wanted }, MANAGERS.backups)];
   // Create Backups only once `lastScheduleTime` is stored. Their names derive from it, which prevents duplicates.
   if (problem !== undefined || spec.suspend || lastScheduleTime === undefined) return [];
   return guests.flatMap((guest) => backupIfDue(world, policy, guest, own(guest), lastScheduleTime));
+}
+
+/** Whether one of a guest's backups stays only because the retention has just become shorter. */
+function keepsMore(policy: BackupPolicy, own: readonly Backup[], wallMs: number): boolean {
+  const { retention, timeZone } = policy.spec;
+  if (retention === undefined || !isKeptAfterChange(policy, 0, wallMs)) return false;
+  const completed = own.filter(({ status }) => status?.phase === "Completed");
+  const kept = retained(completed, timeOf, retention, timeZone, wallMs);
+  return completed.some(
+    (each) => !kept.has(each) && isKeptAfterChange(policy, backupMadeMs(each.metadata.name, timeOf(each)), wallMs),
+  );
 }
 
 function problemOf(world: World, { spec }: BackupPolicy, invalid: string | undefined): Explanation | undefined {
@@ -135,7 +159,11 @@ export function planStore(world: World, store: BackupStore): Work[] {
       .toSorted()
       .at(-1),
     world.backups.filter((each) => each.spec.state === "Discarded").map((each) => each.metadata.uid),
-    world.backupPolicies.map((each) => [each.metadata.uid, each.spec.retention]),
+    world.backupPolicies.map(({ metadata: { uid, annotations }, spec }) => [
+      uid,
+      spec.retention,
+      annotations?.[RETENTION_CONFIRMED_ANNOTATION],
+    ]),
   ];
   const request = createHash("sha256").update(JSON.stringify(causes)).digest("hex").slice(0, 16);
   const nextVerificationTime = Number.isFinite(dueMs) ? rfc3339(dueMs) : null;

@@ -26,6 +26,7 @@ function snapshot(guests: readonly Guest[], more: object = {}): CacheSnapshot {
     nodes: names.map((name) => object("ClusterNode", name, {}, { status })),
     guests,
     resources: [],
+    haPolicies: [],
     groups: [],
     rules: [],
     jobs: [],
@@ -174,4 +175,11 @@ test("a guest that was given disks is marked, and one that was bound by hand get
       'Guest bound: {"resourceVersion":"7","vmid":100}',
     ],
   );
+});
+
+test("a new guest is placed by the HAGroup of its policy, before that has generated its HAResource", () => {
+  const groups = [object("HAGroup", "last", { nodes: [{ name: "n3" }], enforcement: "Required" })];
+  const haPolicies = [object("HAPolicy", "all", { guestSelector: {}, groupName: "last" })];
+  assert.match(plan(snapshot([guest("web1")], { groups, haPolicies })).join(), /n3/);
+  assert.doesNotMatch(plan(snapshot([guest("web1")], { groups })).join(), /n3/);
 });

@@ -17,6 +17,7 @@ import {
 import { type KubeApi, LEASES, patch, rfc3339 } from "../../lib/kube/index.ts";
 import { type AssignedStatus, bind } from "../binding.ts";
 import { conditionWrite } from "../conditions.ts";
+import { withAwaitedResources } from "../policies/index.ts";
 import {
   apart,
   attempt,
@@ -81,7 +82,7 @@ export function planGuests(
   if (cluster === undefined || !isAdopted(cluster)) return { work: NOTHING };
   const alive = [...snapshot.agents()].flatMap(([node, { liveness }]) => (liveness.state === "Alive" ? [node] : []));
   const now = { ...snapshot, ...present, cluster, wallMs, alive: new Set(alive) };
-  const verdicts = decidePlaces(now);
+  const verdicts = decidePlaces({ ...now, resources: withAwaitedResources(now) });
   const gives = [...verdicts.values()].some((verdict) => "given" in verdict) || now.guests.some(lacksNumber);
   if (gives && present === undefined) return { needs: ["present"] };
   const wall = rfc3339(wallMs);

@@ -12,6 +12,7 @@ import {
   type Guest,
   guestsByName,
   type HAResource,
+  isIdleAndGenerated,
   nodeOfLease,
   PROVISIONED_ANNOTATION,
   parseRunningGuests,
@@ -83,7 +84,10 @@ export function whereaboutsOf(guest: Guest, witnesses: Witnesses): Whereabouts {
             silent,
             mayBeNew && isOfOthers(found, known, disks),
           ));
-  const hasChoice = mayBeNew && guest.spec.source?.importedFrom === undefined;
+  // The policy controller deletes the HAResource of an earlier Guest once the user chooses a new guest.
+  const resources = witnesses.resources.filter((resource) => !isIdleAndGenerated(resource));
+  const couldBeNew = !hadDisks && placesOf(guest, { ...witnesses, resources }).size === 0;
+  const hasChoice = couldBeNew && guest.spec.source?.importedFrom === undefined;
   return "message" in answer && hasChoice
     ? { ...answer, message: `${answer.message}. ${orStartAsNew(guest)}` }
     : answer;

@@ -106,6 +106,13 @@ export function withdrawal(guest: Guest, now: string): Write | undefined {
   return conditionPatch(GUESTS, guest, unknownReady(NOT_CONFIRMED, message), MANAGERS.haGuests, now, fields);
 }
 
+/** The guest's state, or the last confirmed one if its host is lost or its new node has not reported yet. */
+export function lastReportedState(guest: Guest): string | undefined {
+  const { reason, message = "" } = findCondition(guest, "Ready") ?? {};
+  if (reason === NODE_CHANGED) return "Running";
+  return reason === NOT_CONFIRMED ? /^it was (\w+) on /.exec(message)?.[1] : guest.status?.state;
+}
+
 /**
  * Binds the guest to another node, and resets Ready in the same write so that the old node's report is not mistaken for
  * the new one's. After a live migration (`run` is set), the state stays Running.

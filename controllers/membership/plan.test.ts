@@ -831,8 +831,8 @@ describe("a node that leaves", () => {
   });
   test("waits until policies have copies made elsewhere, unless it is forced", () => {
     const owned = job("web2", "n3");
-    const ownerReferences = [{ apiVersion: API_VERSION, kind: "ReplicationPolicy", name: "gold", uid: "p" }];
-    const jobs = [{ ...owned, metadata: { ...owned.metadata, ownerReferences } }];
+    const labels = { "quorate.dev/policy": "gold" };
+    const jobs = [{ ...owned, metadata: { ...owned.metadata, labels } }];
     const waits = without({ jobs }, node(3, {}, runs(1), leaving));
     assert.match(
       found(waits, "Removable", "n3") ?? "",

@@ -7,9 +7,9 @@ import {
   guestsByName,
   type HAResource,
   hasJoinedCluster,
+  isGenerated,
   isJustDeleted,
   mayNeedSyncCopy,
-  REPLICATION_POLICIES,
   type ReplicationJob,
 } from "../../crds/index.ts";
 import type { KubeObject } from "../../lib/kube/index.ts";
@@ -57,7 +57,7 @@ export function removalFacts(input: RemovalInput): RemovalFacts {
   // `Force` spares only the jobs with `Pause`, whose guests would write alone until their next copy is complete.
   const isSpared = ({ spec }: ReplicationJob) =>
     drains || (spec.mode === "Synchronous" && spec.onTargetFailure === "Pause");
-  const ofPolicies = [...new Set([...bySpec.filter(isOfPolicy), ...byStatus])].filter(isSpared);
+  const ofPolicies = [...new Set([...bySpec.filter(isGenerated), ...byStatus])].filter(isSpared);
   const toHere = bySpec.filter((job) => !ofPolicies.includes(job));
   const statusOf = ({ spec }: ReplicationJob) => guestsByName(input.guests).get(spec.guestName)?.status ?? {};
   // The copy of a synchronous job may be the only one with the guest's last writes.
@@ -91,11 +91,9 @@ const resourcesByTarget = onceForEach((all: readonly HAResource[]) =>
 const jobsByTarget = onceForEach((all: readonly ReplicationJob[]) =>
   Map.groupBy(all, ({ spec }) => spec.targetNodeName),
 );
-const policyJobsByCopy = onceForEach((all: readonly ReplicationJob[]) => Map.groupBy(all.filter(isOfPolicy), copiesTo));
-
-function isOfPolicy({ metadata }: ReplicationJob): boolean {
-  return metadata.ownerReferences?.some(({ kind }) => kind === REPLICATION_POLICIES.kind) ?? false;
-}
+const policyJobsByCopy = onceForEach((all: readonly ReplicationJob[]) =>
+  Map.groupBy(all.filter(isGenerated), copiesTo),
+);
 
 function copiesTo({ spec, status }: ReplicationJob): string {
   return status?.targetNodeName ?? spec.targetNodeName;

@@ -1,6 +1,6 @@
 import {
   BEAT_ANNOTATION,
-  byAge,
+  byPrecedence,
   CLUSTER_UID,
   type Cluster,
   GUESTS,
@@ -163,7 +163,7 @@ export function siteOf(
     cluster,
     wallMs,
     alive,
-    mirrors: snapshot.mirrors.toSorted(byAge),
+    mirrors: snapshot.mirrors.toSorted(byPrecedence),
     guests: new Map(snapshot.guests.map((guest) => [guest.metadata.name, guest])),
     resources: new Map(snapshot.resources.map((resource) => [resource.metadata.name, resource])),
     boots: boots(beats),

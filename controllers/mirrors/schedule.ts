@@ -1,5 +1,12 @@
 /** Decides when a mirrored guest is sent: by its Mirror's settings, and before a planned promotion. Pure. */
-import { type Guest, type GuestMirror, type GuestMirrorStatus, type MirrorSettings, pastMs } from "../../crds/index.ts";
+import {
+  delayedRetention,
+  type Guest,
+  type GuestMirror,
+  type GuestMirrorStatus,
+  type MirrorSettings,
+  pastMs,
+} from "../../crds/index.ts";
 import { rfc3339 } from "../../lib/kube/index.ts";
 import { dueAfter } from "../../lib/schedule/index.ts";
 import { mirrorOf, type Site } from "./site.ts";
@@ -18,7 +25,13 @@ export function scheduleOf(site: Site, record: GuestMirror, guest: Guest | undef
   const { peer, sent, ...was } = record.status ?? {};
   const mirror = mirrorOf(site, record, guest);
   const isLeft = isUnselected(site, record, guest);
-  const { peerName: _peer, guestNames: _names, guestSelector: _selector, ...own } = mirror?.spec ?? {};
+  const {
+    peerName: _peer,
+    guestNames: _names,
+    guestSelector: _selector,
+    priority: _priority,
+    ...own
+  } = mirror?.spec ?? {};
   const found =
     mirror === undefined ? ((isLeft ? undefined : peer?.settings) ?? was.settings) : (own as MirrorSettings);
   const mirrorName = mirror?.metadata.name ?? (isLeft ? undefined : peer?.mirrorName) ?? was.mirrorName;
@@ -27,13 +40,17 @@ export function scheduleOf(site: Site, record: GuestMirror, guest: Guest | undef
   const request = roleOf(phase) === "Primary" && peer?.epoch === epoch ? peer.request : undefined;
   const runNow =
     request === undefined ? (asked?.startsWith(BEFORE_HANDOVER) ? undefined : asked) : runFor(request, was, standing);
-  const settings = { ...rest, ...(runNow !== undefined && { runNow }), ...(isLeft && { suspend: true }) };
+  const present = { retention: was.settings?.retention, changeTime: was.retentionChangeTime };
+  const delayed = mirror && delayedRetention(mirror, present, found.retention, site.wallMs);
+  const kept = delayed?.retention && { retention: delayed.retention };
+  const settings = { ...rest, ...kept, ...(runNow !== undefined && { runNow }), ...(isLeft && { suspend: true }) };
   const isScheduled =
     phase === "Active" && sent?.epoch === epoch && !settings.suspend && settings.intervalSeconds === undefined;
   const due = isScheduled ? dueAfter(settings, pastMs(site.wallMs, sent.dataTime)) : undefined;
   return {
     mirrorName,
     settings,
+    retentionChangeTime: delayed?.changeTime,
     selected: mirror !== undefined || was.selected,
     nextSyncTime: due && "dueMs" in due && due.dueMs < Infinity ? rfc3339(due.dueMs) : undefined,
   };

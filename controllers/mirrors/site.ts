@@ -133,7 +133,7 @@ export function selects({ metadata, spec }: Mirror, guest: Guest): boolean {
   return spec.guestNames?.includes(guest.metadata.name) ?? isSelected(spec.guestSelector ?? {}, guest);
 }
 
-/** The oldest local Mirror that selects the guest for this GuestMirror's peer. */
+/** The first local Mirror that selects the guest for this GuestMirror's peer. */
 export function mirrorOf(site: Site, record: GuestMirror, guest: Guest | undefined): Mirror | undefined {
   return (
     guest && site.mirrors.find((mirror) => mirror.spec.peerName === record.spec.peerName && selects(mirror, guest))

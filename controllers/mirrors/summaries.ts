@@ -47,7 +47,10 @@ export function planMirror(site: Site, mirror: Mirror): { status: MirrorStatus; 
     ...guests.flatMap((guest) => {
       const why = own.includes(guest)
         ? problemOf(mirror, guest, records.get(guest.metadata.name))
-        : (["Overlap", "an older Mirror has it"] as const);
+        : ([
+            "Overlap",
+            `Mirror "${site.mirrors.find((each) => selects(each, guest))?.metadata.name}" takes precedence`,
+          ] as const);
       return why === undefined ? [] : [[why[0], `"${guest.metadata.name}": ${why[1]}`] as const];
     }),
   ];

@@ -30,6 +30,7 @@ const KINDS = [
   "groups",
   "rules",
   "jobs",
+  "haPolicies",
   "replicationPolicies",
   "backupStores",
   "backupPolicies",

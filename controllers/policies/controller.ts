@@ -4,6 +4,7 @@ import {
   HA_POLICIES,
   hasJoinedCluster,
   isAdopted,
+  isGenerated,
   type KubeObject,
   placedVolumes,
   REPLICATION_POLICIES,
@@ -28,8 +29,15 @@ export function policyController(): Controller<never, Record<never, never>> {
       inventories: (inventory) => String(inventory?.status !== undefined),
       groups: (group) => group?.metadata.name ?? "",
       clusters: (cluster) => fingerprintOf(cluster, cluster && [isAdopted(cluster), cluster.spec.storages]),
-      nodes: (node) => fingerprintOf(node, [node?.spec.detach, isOnline(node), hasJoinedCluster(node)]),
-      guests: (guest) => fingerprintOf(guest, [guest?.status?.nodeName, guest && placedVolumes(guest)]),
+      nodes: (node) =>
+        fingerprintOf(node, [
+          node?.spec.detach,
+          isOnline(node),
+          hasJoinedCluster(node),
+          node?.status?.sought?.guestUids,
+        ]),
+      guests: (guest) =>
+        fingerprintOf(guest, [guest?.status?.nodeName, guest?.spec.runStrategy, guest && placedVolumes(guest)]),
       resources: (resource) =>
         fingerprintOf(resource, [resource?.spec, resource?.status?.state, findCondition(resource, "Ready")?.status]),
       jobs: (job) => {
@@ -55,7 +63,8 @@ export function planPolicies(
   { wallMs }: Pick<Moment, "wallMs">,
 ): Plan<never, Record<never, never>> {
   const { namespace, clusters, config, replicationPolicies, haPolicies } = snapshot;
-  if (replicationPolicies.length === 0 && haPolicies.length === 0) return { work: NOTHING };
+  const hasGenerated = snapshot.resources.some(isGenerated) || snapshot.jobs.some(isGenerated);
+  if (replicationPolicies.length === 0 && haPolicies.length === 0 && !hasGenerated) return { work: NOTHING };
   const cluster = theCluster(clusters, config?.data?.[CLUSTER_UID]);
   if (cluster === undefined || !isAdopted(cluster)) {
     const findings = [unattended(namespace, cluster ?? theCluster(clusters, undefined))];
@@ -66,6 +75,8 @@ export function planPolicies(
       ),
     };
   }
-  const { work, requeueAfterMs } = planReplication(snapshot, cluster, wallMs);
-  return { work: apart(work, planHa(snapshot, wallMs)), requeueAfterMs };
+  const plans = [planReplication(snapshot, cluster, wallMs), planHa(snapshot, cluster, wallMs)];
+  const delays = plans.flatMap(({ requeueAfterMs }) => requeueAfterMs ?? []);
+  const work = apart(...plans.map((plan) => plan.work));
+  return { work, requeueAfterMs: delays.length === 0 ? undefined : Math.min(...delays) };
 }

@@ -3,22 +3,26 @@ import {
   type Cluster,
   type ClusterNode,
   type DiskInventory,
+  delayedRetention,
   type Guest,
   hasJoinedCluster,
   isBeingRemoved,
+  isGenerated,
   isSelected,
   MANAGERS,
   REPLICATION_JOBS,
+  RETENTION_CHANGE_ANNOTATION,
   type ReplicationJob,
   type ReplicationPolicy,
+  removalMsOf,
   syncJobOf,
-  UNSELECTED_ANNOTATION,
+  writtenSettings,
 } from "../../crds/index.ts";
 import { patch, remove } from "../../lib/kube/index.ts";
 import { adoptedCopies, storageProblem } from "../replication/index.ts";
 import { inOrder, type Work } from "../runtime/index.ts";
 import { type Copying, copyingOf, copyTimeOf, hasJoined, isOlder, isOnline, isUpToDate } from "./copies.ts";
-import { createManaged, follow, isManaged } from "./managed.ts";
+import { type Annotations, createManaged, follow, SELECTED, startsAsNew, unwanted } from "./managed.ts";
 import { type Candidate, chooseTargets, type Load } from "./targets.ts";
 
 export interface JobContext {
@@ -43,7 +47,7 @@ export interface GuestJobs {
   readonly copies: number;
   /** Whether a copy of the guest is older than the policy's `maxDataAgeSeconds`, or has been missing that long. */
   readonly isStale: boolean;
-  /** The guest has surplus ReplicationJobs, which are kept until their replacements have complete copies. */
+  /** The guest has surplus ReplicationJobs that are due, and wait for other copies to be up to date. */
   readonly isReplacing: boolean;
   /** A user's job that holds the guest's synchronous session, and lacks the policy's `Pause`. */
   readonly weakerJob?: string | undefined;
@@ -58,9 +62,8 @@ export function planGuestJobs(
 ): GuestJobs {
   const { name, deletionTimestamp } = guest.metadata;
   const source = guest.status?.nodeName;
-  const waiting = { guest: name, work: [], isPlaced: false, targets: 0, copies: 0, isStale: false, isReplacing: false };
-  if (source === undefined || deletionTimestamp !== undefined) return waiting;
-  const { nodes, inventories, wallMs } = context;
+  const { cluster, nodes, inventories, wallMs } = context;
+  if (source === undefined || deletionTimestamp !== undefined) return withoutTargets(guest, policy, jobs, wallMs);
   const { targets, maxDataAgeSeconds = Number.POSITIVE_INFINITY } = policy.spec;
   const copying = copyingOf(jobs, source, adoptedCopies(guest, inventories));
   // A recreated ReplicationJob may have no record of which node holds its copy. Wait for every online node's
@@ -68,25 +71,32 @@ export function planGuestJobs(
   const isUnreported = (node: ClusterNode) =>
     isOnline(node) && !inventories.some(({ metadata, status }) => metadata.name === node.metadata.name && status);
   const lacksTarget = guest.status?.adoptedFrom !== undefined && copying.some(({ target }) => target === undefined);
-  if (lacksTarget && [...nodes.values()].some(isUnreported)) return waiting;
-  const byHand = copying.filter(({ job }) => !isManaged(job));
-  const made = copying.filter(({ job }) => isManaged(job));
+  if (lacksTarget && [...nodes.values()].some(isUnreported)) return withoutTargets(guest, policy, jobs, wallMs);
+  const byHand = copying.filter(({ job }) => !isGenerated(job));
+  const made = copying.filter(({ job }) => isGenerated(job));
   const chosen = targetsFor(guest, policy, { source, byHand, made }, context);
   const isChosen = ({ target }: Copying) => target !== undefined && chosen.includes(target);
   const wanted = [...byHand, ...made.filter(isChosen)];
-  const surplus = made.filter((each) => !isChosen(each));
+  // A surplus job keeps running for the removal delay, because the change may be a mistake.
+  const isDue = ({ job, target }: Copying) =>
+    target === undefined || isLost(nodes, target) || wallMs >= removalMsOf(job, cluster);
+  const { due: surplus = [], delayed = [] } = Object.groupBy(
+    made.filter((each) => !isChosen(each)),
+    (each) => (isDue(each) ? "due" : "delayed"),
+  );
   const upToDate = wanted.filter((each) => isUpToDate(each, nodes, wallMs));
   // Delete a ReplicationJob that the policy does not need only once enough other copies are up to date.
   const replaceable = surplus.filter(({ target }) => {
     const enough = isLost(nodes, target) ? Math.min(targets.count, byHand.length + chosen.length) : targets.count;
     return upToDate.length >= Math.max(1, enough);
   });
-  const handover = handOverSession(policy, surplus, replaceable, upToDate);
+  const handover = handOverSession(policy, surplus, replaceable, upToDate, wallMs);
   const replaced = handover === undefined ? replaceable : [];
   return {
     guest: name,
     work: [
-      ...chosen.flatMap((node) => reconcileJob(guest, node, policy, made, jobs) ?? []),
+      ...chosen.flatMap((node) => reconcileJob(guest, node, policy, made, jobs, wallMs) ?? []),
+      ...delayed.flatMap(({ job }) => followPolicy(job, policy, wallMs, unwanted(job, wallMs)) ?? []),
       ...(handover ?? []),
       // Delete each replaced job and its copy. Leave the copy if its node is removed and offline, so cannot delete it.
       ...replaced.map(({ job, target }) =>
@@ -102,6 +112,22 @@ export function planGuestJobs(
   };
 }
 
+/** The plan while no targets can be chosen. The guest's jobs stay, unless they are those of another guest. */
+function withoutTargets(
+  guest: Guest,
+  policy: ReplicationPolicy,
+  jobs: readonly ReplicationJob[],
+  wallMs: number,
+): GuestJobs {
+  const work = jobs
+    .filter((job) => isGenerated(job) && job.metadata.deletionTimestamp === undefined)
+    .flatMap((job) =>
+      startsAsNew(guest) ? remove(REPLICATION_JOBS, job) : (followPolicy(job, policy, wallMs, SELECTED) ?? []),
+    );
+  const { name } = guest.metadata;
+  return { guest: name, work, isPlaced: false, targets: 0, copies: 0, isStale: false, isReplacing: false };
+}
+
 /**
  * A snapshot does not replace a synchronous copy. So a replaceable job first becomes asynchronous, which lets its
  * successor join. @returns undefined if the policy is asynchronous, or a successor is in sync
@@ -111,12 +137,13 @@ function handOverSession(
   surplus: readonly Copying[],
   replaceable: readonly Copying[],
   upToDate: readonly Copying[],
+  wallMs: number,
 ): Work[] | undefined {
   const successors = upToDate.filter(({ job }) => isAsStrict(job, policy.spec));
   if (policy.spec.mode !== "Synchronous" || successors.some(({ job }) => hasJoined(job))) return undefined;
   return surplus.flatMap((each) => {
     const mode = successors.length > 0 && replaceable.includes(each) ? "Asynchronous" : "Synchronous";
-    return follow(REPLICATION_JOBS, each.job, policy, { ...settingsOf(policy), mode }) ?? [];
+    return followPolicy(each.job, policy, wallMs, {}, { mode }) ?? [];
   });
 }
 
@@ -128,7 +155,7 @@ function isAsStrict({ spec }: ReplicationJob, { onTargetFailure }: ReplicationPo
 }
 
 function weakerJob(job: ReplicationJob | undefined, { spec }: ReplicationPolicy): string | undefined {
-  return job && spec.mode === "Synchronous" && !isManaged(job) && !isAsStrict(job, spec)
+  return job && spec.mode === "Synchronous" && !isGenerated(job) && !isAsStrict(job, spec)
     ? job.metadata.name
     : undefined;
 }
@@ -184,21 +211,38 @@ function reconcileJob(
   policy: ReplicationPolicy,
   made: readonly Copying[],
   jobs: readonly ReplicationJob[],
+  wallMs: number,
 ): Work | undefined {
-  const settings = settingsOf(policy);
   const present = made.find(({ target }) => target === node);
-  if (present !== undefined) return follow(REPLICATION_JOBS, present.job, policy, settings, [UNSELECTED_ANNOTATION]);
+  if (present !== undefined) return followPolicy(present.job, policy, wallMs, SELECTED);
   const name = `${metadata.name}.${node}`;
   // An earlier job to this node is still being deleted.
   if (jobs.some((job) => job.metadata.name === name)) return undefined;
-  // With `Keep`, the copy survives if a user deletes the job or its ReplicationPolicy.
+  // With `Keep`, the copy survives if a user deletes the job.
   const own = { guestName: metadata.name, targetNodeName: node, removalPolicy: "Keep" };
-  return createManaged(REPLICATION_JOBS, name, policy, settings, own);
+  return createManaged(REPLICATION_JOBS, name, policy, settingsOf(policy), own);
+}
+
+/** Updates a job to its policy's settings, except that a shorter retention waits. */
+function followPolicy(
+  job: ReplicationJob,
+  policy: ReplicationPolicy,
+  wallMs: number,
+  annotations: Annotations,
+  changes: Pick<ReplicationJob["spec"], "mode"> = {},
+): Work | undefined {
+  const present = {
+    retention: writtenSettings(job).retention as ReplicationJob["spec"]["retention"] | undefined,
+    changeTime: job.metadata.annotations?.[RETENTION_CHANGE_ANNOTATION],
+  };
+  const { retention, changeTime } = delayedRetention(policy, present, policy.spec.retention, wallMs);
+  const settings = { ...settingsOf(policy), retention, ...changes };
+  return follow(REPLICATION_JOBS, job, policy, settings, { ...annotations, [RETENTION_CHANGE_ANNOTATION]: changeTime });
 }
 
 /** The policy's fields that are copied to its jobs. */
 function settingsOf({ spec }: ReplicationPolicy) {
-  const { guestSelector: _guests, targets: _targets, removalDelaySeconds: _delay, ...job } = spec;
+  const { guestSelector: _guests, targets: _targets, priority: _priority, removalDelaySeconds: _delay, ...job } = spec;
   return job;
 }
 

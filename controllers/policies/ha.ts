@@ -1,74 +1,132 @@
 /** Generates an HAResource for each guest that an HAPolicy selects. Pure. */
 import {
+  API_VERSION,
+  type Cluster,
   findCondition,
   type Guest,
+  guestsByName,
   HA_POLICIES,
   HA_RESOURCES,
   type HAPolicy,
   type HAResource,
-  hadDisks,
-  RESTORE_ANNOTATION,
+  isGenerated,
+  isIdleAndGenerated,
+  POLICY_LABEL,
+  writtenSettings,
 } from "../../crds/index.ts";
 import { remove } from "../../lib/kube/index.ts";
 import type { Finding } from "../conditions.ts";
 import { counted, listed } from "../counted.ts";
-import { apart, type CacheSnapshot, type Work } from "../runtime/index.ts";
+import { apart, type CacheSnapshot, inOrder, NOTHING, recordEvent, type Work } from "../runtime/index.ts";
 import { claim, type Overlap } from "./claims.ts";
-import { createManaged, follow, isManaged, ownerOf } from "./managed.ts";
-import { leftToOthers, statusWork } from "./status.ts";
+import { type FirstState, firstStateOf } from "./first-state.ts";
+import { countdown, createManaged, follow, ownerOf, SELECTED, startsAsNew } from "./managed.ts";
+import { leftToOthers, type PolicyPlan, statusWork, TIMES_MS, withoutGuests } from "./status.ts";
+import { type Unselected, unselectedEvent } from "./unselected.ts";
 
-export function planHa({ haPolicies: policies, guests, resources, groups }: CacheSnapshot, wallMs: number): Work {
-  if (policies.length === 0) return apart();
+/** The polling interval while an HAResource waits for the Leases, which change too often to watch. */
+const UNDECIDED_MS = 2_000;
+/** A guest would stay down if it left HA in one of these states. */
+const UNDER_WAY: readonly unknown[] = ["Fence", "Recovery", "Migrate", "Relocate"];
+
+export function planHa(snapshot: CacheSnapshot, cluster: Cluster, wallMs: number): PolicyPlan {
+  const { haPolicies: policies, guests, resources, groups } = snapshot;
   const { policyOf, overlaps } = claim(policies, guests);
   const resourceOf = new Map(resources.map((resource) => [resource.metadata.name, resource]));
-  const restoring = new Set(guests.filter(isBeingRestored).map(({ metadata }) => metadata.name));
-  const work = [...policyOf].flatMap(
-    ([guest, policy]) => reconcileResource(guest, policy, resourceOf.get(guest), restoring.has(guest)) ?? [],
-  );
-  const names = new Set(guests.map(({ metadata }) => metadata.name));
-  const unselected = resources.filter(
-    (resource) =>
-      isManaged(resource) &&
-      !policyOf.has(resource.metadata.name) &&
-      resource.metadata.deletionTimestamp === undefined &&
-      ownerOf(resource, policies) !== undefined &&
-      (names.has(resource.metadata.name) || isStopped(resource)),
-  );
-  const statuses = policies.map((policy) => {
+  let isUndecided = false;
+  const work = guests.flatMap((guest) => {
+    const [policy, resource] = [policyOf.get(guest.metadata.name), resourceOf.get(guest.metadata.name)];
+    if (policy === undefined) return [];
+    if (resource !== undefined) return isGenerated(resource) ? (reconcile(guest, policy, resource) ?? []) : [];
+    const state = policy.spec.state === "Started" ? firstStateOf(guest, snapshot) : undefined;
+    isUndecided ||= state === "Undecided" && guest.status?.nodeName !== undefined;
+    return generate(guest, policy, state);
+  });
+  const unselected = resources
+    .filter((each) => isGenerated(each) && !policyOf.has(each.metadata.name) && !each.metadata.deletionTimestamp)
+    .map((resource) => planUnselected(resource, snapshot, { cluster, wallMs }));
+  const statuses = policies.flatMap((policy) => {
     const own = [...policyOf].flatMap(([guest, its]) => (its === policy ? [guest] : []));
     const waiting = own.filter((guest) => findCondition(resourceOf.get(guest), "Ready")?.status !== "True");
     const others = overlaps.get(policy.metadata.name) ?? [];
     const counts = { guests: own.length, ready: own.length - waiting.length, overlapping: others.length };
     const hasGroup = groups.some(({ metadata }) => metadata.name === policy.spec.groupName);
-    const missingGroup = hasGroup ? undefined : policy.spec.groupName;
-    return statusWork(HA_POLICIES, policy, counts, [ready(own, waiting, others, missingGroup)], wallMs);
+    const idle = own.length === 0 ? withoutGuests(policy, guests, others) : undefined;
+    const finding = ready(own, waiting, others, hasGroup ? undefined : policy.spec.groupName, idle);
+    return [statusWork(HA_POLICIES, policy, counts, [finding], wallMs), unselectedEvent(policy, unselected)];
   });
-  return apart(...work, ...unselected.map((resource) => remove(HA_RESOURCES, resource)), ...statuses);
+  return {
+    work: apart(...work, ...unselected.map(({ work }) => work), ...statuses),
+    requeueAfterMs: isUndecided ? UNDECIDED_MS : unselected.length > 0 ? TIMES_MS : undefined,
+  };
 }
 
-/** Whether a Restore is creating the guest from a Backup. It must not autostart: the original may run elsewhere. */
-function isBeingRestored(guest: Guest): boolean {
-  return guest.metadata.annotations?.[RESTORE_ANNOTATION] !== undefined && !hadDisks(guest);
+/** The HAResources, and those that policies have yet to generate. A guest's first node must suit their settings. */
+export function withAwaitedResources({
+  guests,
+  resources,
+  haPolicies,
+}: Pick<CacheSnapshot, "guests" | "resources" | "haPolicies">): readonly HAResource[] {
+  if (haPolicies.length === 0) return resources;
+  const names = new Set(resources.map(({ metadata }) => metadata.name));
+  const lacking = guests.filter(({ metadata, status }) => status?.nodeName === undefined && !names.has(metadata.name));
+  const awaited = [...claim(haPolicies, lacking).policyOf].map(([name, policy]): HAResource => {
+    const { namespace = "", name: policyName } = policy.metadata;
+    const metadata = { name, namespace, labels: { [POLICY_LABEL]: policyName } };
+    return { apiVersion: API_VERSION, kind: "HAResource", metadata, spec: settingsOf(policy) };
+  });
+  return awaited.length === 0 ? resources : [...resources, ...awaited];
 }
 
-function reconcileResource(
-  guest: string,
-  policy: HAPolicy,
-  resource: HAResource | undefined,
-  staysStopped: boolean,
-): Work | undefined {
-  const { guestSelector: _guests, ...settings } = policy.spec;
-  if (resource === undefined)
-    return createManaged(HA_RESOURCES, guest, policy, settings, staysStopped ? { state: "Stopped" } : {});
-  return isManaged(resource) ? follow(HA_RESOURCES, resource, policy, settings) : undefined;
+function settingsOf({ spec }: HAPolicy): HAResource["spec"] {
+  const { guestSelector: _guests, priority: _priority, removalDelaySeconds: _delay, ...settings } = spec;
+  return settings;
 }
 
-/**
- * Whether a deleted Guest's HAResource can be deleted too. While the guest may still run, the HAResource is what keeps
- * a new Guest of the same name from starting on another node.
- */
-function isStopped({ status }: HAResource): boolean {
-  return status?.state === undefined || status.state === "Queued" || status.state === "Stopped";
+/** @param state undefined if the policy starts no guest */
+function generate(guest: Guest, policy: HAPolicy, state: FirstState | undefined): Work {
+  if (state === "Undecided") return NOTHING;
+  const { name, namespace } = guest.metadata;
+  const created = createManaged(HA_RESOURCES, name, policy, { ...settingsOf(policy) }, state && { state });
+  if (state !== "Stopped") return created;
+  const note = `HAPolicy "${policy.metadata.name}" leaves it stopped; to start it: kubectl quorate start ${name} -n ${namespace}`;
+  const event = { regarding: guest, type: "Warning", reason: "LeftStopped", action: "Protect" } as const;
+  return inOrder(created, recordEvent(note, event));
+}
+
+function reconcile(guest: Guest, policy: HAPolicy, resource: HAResource): Work | undefined {
+  if (startsAsNew(guest) && isIdleAndGenerated(resource) && resource.status?.nodeName !== undefined)
+    return remove(HA_RESOURCES, resource);
+  const { state, ...others } = settingsOf(policy);
+  // A label or selector can be mistyped, so a guest that passes to another policy is neither started nor stopped.
+  const isSwitch = resource.metadata.labels?.[POLICY_LABEL] !== policy.metadata.name;
+  // A guest's own stop must outlast a stop of the whole policy. Recording that state would make the guest follow again.
+  const isOwnStop = state !== "Started" && state === resource.spec.state && state !== writtenSettings(resource).state;
+  const settings = isOwnStop ? others : { state, ...others };
+  return follow(HA_RESOURCES, resource, policy, settings, SELECTED, isSwitch || isOwnStop ? ["state"] : []);
+}
+
+/** Keeps the HAResource of a guest without a policy for the removal delay, and then deletes it if that is harmless. */
+function planUnselected(
+  resource: HAResource,
+  { guests, haPolicies }: CacheSnapshot,
+  moment: { readonly cluster: Cluster; readonly wallMs: number },
+): Unselected {
+  const { metadata, spec, status } = resource;
+  const guest = guestsByName(guests).get(metadata.name);
+  const owner = ownerOf(resource, haPolicies);
+  const { write, isNew, isOver } = countdown(HA_RESOURCES, resource, owner, moment);
+  const isIdle = isIdleAndGenerated(resource);
+  const isUnused =
+    guest === undefined ? status?.nodeName === undefined && spec.state === "Started" : startsAsNew(guest);
+  // Without its HAResource, the guest follows its `runStrategy`, which must not start or stop it.
+  const opposed = { Started: "Halted", Stopped: "Always", Disabled: "Always", Ignored: undefined }[spec.state];
+  // While a deleted Guest may still run, the HAResource keeps a new Guest of its name from starting on another node.
+  const isHarmless =
+    guest === undefined ? isIdle : !UNDER_WAY.includes(status?.state) && (guest.spec.runStrategy ?? "") !== opposed;
+  if ((isUnused && isIdle && owner !== undefined) || (isOver && isHarmless))
+    return { guest: metadata.name, work: remove(HA_RESOURCES, resource) };
+  return { guest: metadata.name, work: write ?? NOTHING, ...(isNew && guest && owner && { releasedBy: owner }) };
 }
 
 function ready(
@@ -76,6 +134,7 @@ function ready(
   waiting: readonly string[],
   overlaps: readonly Overlap[],
   missingGroup: string | undefined,
+  idle: Finding | undefined,
 ): Finding {
   const finding = (status: Finding["status"], reason: string, message: string) => {
     return { type: "Ready", status, reason, message: message + leftToOthers(overlaps) };
@@ -84,7 +143,7 @@ function ready(
     const message = `no HAGroup "${missingGroup}" in this namespace; apply it, or correct spec.groupName`;
     return finding("False", "GroupNotFound", message);
   }
-  if (guests.length === 0) return finding("False", "NoGuests", "spec.guestSelector selects no Guest");
+  if (idle !== undefined) return idle;
   if (waiting.length === 0) return finding("True", "AllReady", "every guest is in the requested state");
   const message = `not in the requested state: ${waiting.length} of ${counted(guests.length, "guest")}, ${listed(waiting)}; the condition Ready of their HAResources says why`;
   return finding("False", "GuestsNotReady", message);

@@ -1,102 +1,160 @@
-/** Creates, recognizes and updates the objects that policies generate. Pure. */
+/**
+ * Creates and updates the objects that policies generate. They have no owner reference, because the garbage collector
+ * would delete them at once with their policy. Pure.
+ */
 import { isDeepStrictEqual } from "node:util";
-import { MANAGERS, POLICY_LABEL, POLICY_SETTINGS_ANNOTATION } from "../../crds/index.ts";
+import {
+  type Cluster,
+  decidedOf,
+  type Guest,
+  hadDisks,
+  MANAGERS,
+  mergePatchOf,
+  POLICY_LABEL,
+  POLICY_SETTINGS_ANNOTATION,
+  type PolicySettings,
+  REMOVAL_DELAY_ANNOTATION,
+  RESTORE_ANNOTATION,
+  RETENTION_CHANGE_ANNOTATION,
+  removalMsOf,
+  startOfDelay,
+  UNSELECTED_ANNOTATION,
+  writtenSettings,
+} from "../../crds/index.ts";
 import { create, type KubeObject, patch, type ResourceType, type Write, type Written } from "../../lib/kube/index.ts";
 import type { Policy } from "./claims.ts";
 
-/** The spec fields that a policy sets on its generated objects. */
-export type Settings = Readonly<Record<string, unknown>>;
-
 type ManagedObject = KubeObject & { readonly spec: object };
 
-/** Whether a policy generated the object. Policies change no other objects. */
-export function isManaged({ metadata }: KubeObject): boolean {
-  return metadata.labels?.[POLICY_LABEL] !== undefined;
-}
+/** The wanted values of annotations. Undefined removes one. */
+export type Annotations = Readonly<Record<string, string | undefined>>;
 
-/** The policy in the object's `ownerReferences`. Undefined if that policy is gone, or the object was orphaned. */
+export const SELECTED: Annotations = { [UNSELECTED_ANNOTATION]: undefined };
+
+const DAY_SECONDS = 86_400;
+
+/** The live policy that the object's label names. */
 export function ownerOf<P extends Policy>({ metadata }: KubeObject, policies: readonly P[]): P | undefined {
-  return policies.find((policy) => metadata.ownerReferences?.some(({ uid }) => uid === policy.metadata.uid));
+  const name = metadata.labels?.[POLICY_LABEL];
+  return policies.find((policy) => policy.metadata.name === name && policy.metadata.deletionTimestamp === undefined);
 }
 
-/** Creates an object that a policy owns. Its spec is the policy's `settings` plus the object-specific fields `own`. */
+/**
+ * Whether an unbound Guest is new, by the user's choice or because a Restore creates it. What a deleted Guest of its
+ * name left does not apply to it.
+ */
+export function startsAsNew(guest: Guest | undefined): boolean {
+  if (guest === undefined || guest.status?.nodeName !== undefined || hadDisks(guest)) return false;
+  return decidedOf(guest) === "StartAsNew" || guest.metadata.annotations?.[RESTORE_ANNOTATION] !== undefined;
+}
+
+/** Creates a policy's object. Its spec is the policy's `settings` plus the object-specific fields `own`. */
 export function createManaged<T extends ManagedObject>(
   type: ResourceType<T>,
   name: string,
   policy: Policy,
-  settings: Settings,
-  own: Settings = {},
+  settings: PolicySettings,
+  own: PolicySettings = {},
 ): Write {
   const { namespace = "" } = policy.metadata;
-  const object = { metadata: { name, namespace, ...marks(policy, settings) }, spec: { ...settings, ...own } };
-  return create(type, object as unknown as Written<T>, MANAGERS.policies);
+  const labels = { [POLICY_LABEL]: policy.metadata.name };
+  const metadata = { name, namespace, labels, annotations: marks(policy, settings) };
+  return create(type, { metadata, spec: { ...settings, ...own } } as unknown as Written<T>, MANAGERS.policies);
 }
 
 /**
- * Updates a generated object to its policy's settings, and makes that policy its owner. A field that a user has edited
- * is left alone until it is set back to the policy's value.
- * @param annotations the annotations to remove
+ * Updates a generated object to its policy's settings. A field that a user has edited is left alone until it is set
+ * back to the policy's value.
+ * @param fixed fields that keep their present values in any case
  * @returns undefined if there is nothing to change
  */
 export function follow<T extends ManagedObject>(
   type: ResourceType<T>,
   object: T,
   policy: Policy,
-  settings: Settings,
-  annotations: readonly string[] = [],
+  settings: PolicySettings,
+  annotations: Annotations = {},
+  fixed: readonly string[] = [],
 ): Write | undefined {
-  const { metadata } = object;
-  const written = writtenTo(object);
-  const spec = changesOf(object.spec as Settings, written, settings);
-  const outdated = annotations.filter((name) => metadata.annotations?.[name] !== undefined);
-  const wanted = marks(policy, settings);
-  const isMarked =
-    metadata.labels?.[POLICY_LABEL] === policy.metadata.name &&
-    ownerOf(object, [policy]) !== undefined &&
-    isDeepStrictEqual(written, settings);
-  if (isMarked && outdated.length === 0 && Object.keys(spec).length === 0) return undefined;
-  const { uid, resourceVersion } = metadata;
-  const cleared = Object.fromEntries(outdated.map((name) => [name, null]));
-  const marked = { ...wanted, annotations: { ...wanted.annotations, ...cleared } };
+  const [spec, written] = [object.spec as PolicySettings, writtenSettings(object)];
+  const outdated = [...new Set([...Object.keys(written), ...Object.keys(settings)])].filter(
+    (name) =>
+      !fixed.includes(name) &&
+      isDeepStrictEqual(spec[name], written[name]) &&
+      !isDeepStrictEqual(spec[name], settings[name]),
+  );
+  const changes = Object.fromEntries(outdated.map((name) => [name, mergePatchOf(spec[name], settings[name])]));
+  const wanted = marks(policy, isDeepStrictEqual(written, settings) ? written : settings);
+  return update(type, object, { ...wanted, ...annotations }, policy.metadata.name, changes);
+}
+
+function marks(policy: Policy, settings: PolicySettings): Record<string, string> {
+  return { [POLICY_SETTINGS_ANNOTATION]: JSON.stringify(settings), [REMOVAL_DELAY_ANNOTATION]: delayOf(policy) };
+}
+
+function delayOf({ spec }: Policy): string {
+  return String(spec.removalDelaySeconds ?? DAY_SECONDS);
+}
+
+/** The annotation that begins an object's removal delay, or continues it. */
+export function unwanted({ metadata }: KubeObject, wallMs: number): Annotations {
+  return { [UNSELECTED_ANNOTATION]: startOfDelay(metadata.annotations?.[UNSELECTED_ANNOTATION], wallMs) };
+}
+
+export interface Countdown {
+  /** Marks the object. Undefined if its marks are up to date. */
+  readonly write: Write | undefined;
+  /** The delay has only just begun. */
+  readonly isNew: boolean;
+  readonly isOver: boolean;
+}
+
+/**
+ * Counts down the removal delay of an object whose guest has no policy. An object that records no delay stays: it was
+ * orphaned, or comes from an export.
+ */
+export function countdown<T extends ManagedObject>(
+  type: ResourceType<T>,
+  object: T,
+  owner: Policy | undefined,
+  { cluster, wallMs }: { readonly cluster: Cluster; readonly wallMs: number },
+): Countdown {
+  const { annotations = {}, labels } = object.metadata;
+  const recorded = annotations[REMOVAL_DELAY_ANNOTATION];
+  if (recorded === undefined && !object.metadata.ownerReferences?.some(isPolicy))
+    return { write: undefined, isNew: false, isOver: false };
+  const delay = owner === undefined ? (recorded ?? String(DAY_SECONDS)) : delayOf(owner);
+  const wanted = {
+    ...unwanted(object, wallMs),
+    [REMOVAL_DELAY_ANNOTATION]: delay,
+    [RETENTION_CHANGE_ANNOTATION]: undefined,
+  };
+  const write = update(type, object, wanted, labels?.[POLICY_LABEL], {});
+  const isOver = write === undefined && wallMs >= removalMsOf(object, cluster);
+  return { write, isNew: annotations[UNSELECTED_ANNOTATION] === undefined, isOver };
+}
+
+/** Patches what differs. It also removes the owner reference that earlier releases set. */
+function update<T extends ManagedObject>(
+  type: ResourceType<T>,
+  { metadata }: T,
+  wanted: Annotations,
+  policy: string | undefined,
+  spec: PolicySettings,
+): Write | undefined {
+  const { uid, resourceVersion, ownerReferences: owners = [] } = metadata;
+  const differing = Object.entries(wanted).filter(([name, value]) => metadata.annotations?.[name] !== value);
+  const isMarked = metadata.labels?.[POLICY_LABEL] === policy && differing.length === 0 && !owners.some(isPolicy);
+  if (isMarked && Object.keys(spec).length === 0) return undefined;
+  const others = owners.filter((owner) => !isPolicy(owner));
+  const marked = {
+    labels: { [POLICY_LABEL]: policy },
+    annotations: Object.fromEntries(differing.map(([name, value]) => [name, value ?? null])),
+    ...(others.length < owners.length && { ownerReferences: others.length === 0 ? null : others }),
+  };
   return patch(type, metadata, { metadata: { uid, resourceVersion, ...marked }, spec }, MANAGERS.policies);
 }
 
-function marks({ apiVersion, kind, metadata: { name, uid = "" } }: Policy, settings: Settings) {
-  return {
-    labels: { [POLICY_LABEL]: name },
-    annotations: { [POLICY_SETTINGS_ANNOTATION]: JSON.stringify(settings) },
-    ownerReferences: [{ apiVersion, kind, name, uid, controller: true }],
-  };
-}
-
-/** The settings that a policy last wrote to the object. */
-function writtenTo({ metadata }: KubeObject): Settings {
-  try {
-    const written: unknown = JSON.parse(metadata.annotations?.[POLICY_SETTINGS_ANNOTATION] ?? "{}");
-    return isObject(written) ? written : {};
-  } catch {
-    return {};
-  }
-}
-
-/** A merge patch that updates a generated object's spec to its policy's settings, except fields that a user edited. */
-function changesOf(spec: Settings, written: Settings, wanted: Settings): Settings {
-  const names = [...new Set([...Object.keys(written), ...Object.keys(wanted)])];
-  const outdated = names.filter(
-    (name) => isDeepStrictEqual(spec[name], written[name]) && !isDeepStrictEqual(spec[name], wanted[name]),
-  );
-  return Object.fromEntries(outdated.map((name) => [name, difference(spec[name], wanted[name])]));
-}
-
-/** The merge patch that turns one value into the other. */
-function difference(from: unknown, to: unknown): unknown {
-  if (to === undefined) return null;
-  if (!isObject(from) || !isObject(to)) return to;
-  const names = [...new Set([...Object.keys(from), ...Object.keys(to)])];
-  const differing = names.filter((name) => !isDeepStrictEqual(from[name], to[name]));
-  return Object.fromEntries(differing.map((name) => [name, difference(from[name], to[name])]));
-}
-
-function isObject(value: unknown): value is Settings {
-  return typeof value === "object" && value !== null && !Array.isArray(value);
+function isPolicy({ kind }: { readonly kind: string }): boolean {
+  return kind === "HAPolicy" || kind === "ReplicationPolicy";
 }

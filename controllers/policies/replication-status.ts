@@ -8,17 +8,26 @@ import type { Work } from "../runtime/index.ts";
 import type { Overlap } from "./claims.ts";
 import type { GuestJobs } from "./guest-jobs.ts";
 import { leftToOthers, statusWork } from "./status.ts";
-import { removalNotice, type Unselected } from "./unselected.ts";
+
+const NO_REMOVAL: Finding = {
+  type: "RemovalPending",
+  status: "False",
+  reason: "AllSelected",
+  message: "it asks for all of its jobs",
+};
 
 export interface Progress {
   readonly guests: readonly GuestJobs[];
-  readonly unselected: readonly Unselected[];
+  /** The condition Ready if the policy has no guest. */
+  readonly idle: Finding | undefined;
+  /** The notice of the jobs that are deleted next. */
+  readonly removal: Finding | undefined;
   readonly overlaps: readonly Overlap[];
 }
 
 /** Writes a ReplicationPolicy's guest counts and conditions. `wallMs` is the current Unix time. */
 export function replicationStatus(policy: ReplicationPolicy, progress: Progress, wallMs: number): Work {
-  const { guests, unselected, overlaps } = progress;
+  const { guests, removal, overlaps } = progress;
   const { targets, maxDataAgeSeconds } = policy.spec;
   const counts = {
     guests: guests.length,
@@ -29,20 +38,19 @@ export function replicationStatus(policy: ReplicationPolicy, progress: Progress,
   const findings = [
     ready(policy, progress, wallMs),
     ...(maxDataAgeSeconds === undefined ? [] : [fresh(maxDataAgeSeconds, guests)]),
-    removalPending(unselected),
+    removal ?? NO_REMOVAL,
   ];
   return statusWork(REPLICATION_POLICIES, policy, counts, findings, wallMs);
 }
 
-function ready({ metadata, spec }: ReplicationPolicy, { guests, overlaps }: Progress, wallMs: number): Finding {
+function ready({ metadata, spec }: ReplicationPolicy, { guests, overlaps, idle }: Progress, wallMs: number): Finding {
   const { count } = spec.targets;
   const finding = (status: Finding["status"], reason: string, message: string): Finding => {
     return { type: "Ready", status, reason, message: message + leftToOthers(overlaps) };
   };
   const refused = scheduleProblem(spec, wallMs);
   if (refused !== undefined) return finding("False", refused.reason, refused.message);
-  if (guests.length === 0)
-    return finding("False", "NoGuests", "spec.guestSelector selects no Guest with a volume that can be replicated");
+  if (idle !== undefined) return idle;
   const lacking = guests.filter((guest) => guest.isPlaced && guest.targets < count);
   if (lacking.length > 0) {
     const message = `fewer nodes than spec.targets asks for can have a copy of ${namesOf(lacking)}; add nodes, or change spec.targets`;
@@ -87,13 +95,6 @@ function fresh(seconds: number, guests: readonly GuestJobs[]): Finding {
     return { type: "Fresh", status: "True", reason: "Fresh", message: `no copy is older than ${seconds} s` };
   const message = `a copy is older than ${seconds} s, or missing for that long: ${namesOf(stale)}; the conditions of their jobs say why`;
   return { type: "Fresh", status: "False", reason: "Stale", message };
-}
-
-function removalPending(unselected: readonly Unselected[]): Finding {
-  const type = "RemovalPending";
-  const waiting = unselected.filter(({ removalMs }) => removalMs !== undefined);
-  if (waiting.length > 0) return { type, status: "True", reason: "GuestsUnselected", message: removalNotice(waiting) };
-  return { type, status: "False", reason: "AllSelected", message: "the guests of all its jobs are selected" };
 }
 
 function namesOf(guests: readonly GuestJobs[]): string {

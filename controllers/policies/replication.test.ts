@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import type { ReplicationJob } from "../../crds/index.ts";
+import { policiesOf, type ReplicationJob, type ReplicationPolicy } from "../../crds/index.ts";
 import { World } from "./testing/world.ts";
 
 const KIND = "ReplicationPolicy";
@@ -21,7 +21,7 @@ function started(spec: object = {}, nodes = ["n1", "n2", "n3"]): World {
 }
 
 describe("a ReplicationPolicy", () => {
-  it("makes and owns a job for each guest and target, and is Ready when the copies are there", () => {
+  it("makes a job for each guest and target, and is Ready when the copies are there", () => {
     const world = new World();
     world.apply(KIND, "web", { guestSelector: WEB, schedule: "*/5", bandwidth: "50M", targets: { count: 2 } });
     world.settle();
@@ -31,7 +31,7 @@ describe("a ReplicationPolicy", () => {
     assert.deepEqual(world.names("ReplicationJob"), ["web1.n2", "web1.n3"]);
     const { metadata, spec } = world.get<ReplicationJob>("ReplicationJob", "web1.n2");
     assert.deepEqual(metadata.labels, { "quorate.dev/policy": "web" });
-    assert.equal(metadata.ownerReferences?.[0]?.uid, world.get(KIND, "web").metadata.uid);
+    assert.equal(metadata.ownerReferences, undefined, "a deleted policy must not take it along");
     const { schedule, bandwidth, removalPolicy } = spec;
     assert.deepEqual(
       { schedule, bandwidth, removalPolicy },
@@ -63,7 +63,7 @@ describe("a ReplicationPolicy", () => {
     assert.equal(world.jobs()[0]?.spec.intervalSeconds, 5);
     for (const name of world.names("ReplicationJob"))
       world.status("ReplicationJob", name, { nextSyncTime: new Date(world.wallMs - 30_000).toISOString() });
-    world.apply(KIND, "web", { guestSelector: WEB, intervalSeconds: 5, targets: { count: 1 } });
+    world.apply(KIND, "web", { guestSelector: WEB, intervalSeconds: 5, targets: { count: 1 }, removalDelaySeconds: 0 });
     world.settle();
     assert.equal(world.jobs().length, 2);
   });
@@ -123,16 +123,15 @@ describe("a ReplicationPolicy", () => {
     assert.deepEqual(world.names("ReplicationJob"), ["web1.n3", "web1.n2"]);
   });
 
-  it("leaves a guest to an older policy, and reports it; the younger takes its jobs over when the older releases it", () => {
+  it("leaves a guest to a stronger policy, and reports it; it takes the jobs over when the other releases the guest", () => {
     const world = started();
     const uids = () => world.jobs().map(({ metadata }) => metadata.uid);
     const before = uids();
-    world.wallMs += 60_000;
-    world.apply(KIND, "all", { guestSelector: {} });
+    world.apply(KIND, "all", { guestSelector: {}, schedule: "hourly" });
     world.settle();
     const { status } = world.get<ReplicationJob & { status: object }>(KIND, "all");
     assert.deepEqual({ ...status, conditions: 0 }, { conditions: 0, guests: 1, covered: 0, stale: 0, overlapping: 2 });
-    assert.match(world.says(KIND, "all"), /2 guests that it selects too are left to older policies: "web"$/);
+    assert.match(world.says(KIND, "all"), /; it is ignored for "web1", "web2", because "web" takes precedence/);
     world.apply(KIND, "web", { guestSelector: { matchLabels: { tier: "none" } } });
     world.settle();
     assert.deepEqual(uids().slice(0, 2), before, "the same jobs, with their copies");
@@ -238,6 +237,10 @@ describe("when nodes change, a ReplicationPolicy", () => {
     assert.deepEqual(world.names("ReplicationJob"), ["web1.n2", "web1.n3"]);
     world.sync();
     world.settle();
+    assert.deepEqual(world.names("ReplicationJob"), ["web1.n2", "web1.n3"], "the labels may be wrong");
+    world.wallMs += DAY_MS;
+    world.sync();
+    world.settle();
     assert.deepEqual(world.names("ReplicationJob"), ["web1.n3"]);
   });
 
@@ -276,7 +279,7 @@ describe("a mistake in a selector", () => {
     assert.deepEqual(world.told, ["GuestsUnselected"]);
     assert.match(
       world.says(KIND, "web", "RemovalPending"),
-      /^True GuestsUnselected: no policy selects the guests of 2 jobs any more \("web1", "web2"\): from 2026-01-02T00:00:00Z on/,
+      /^True GuestsUnselected: no policy selects these guests any more: web1, web2. From 2026-01-02T00:00:00Z on/,
     );
     world.wallMs += DAY_MS - 1000;
     world.settle();
@@ -348,23 +351,107 @@ describe("a mistake in a selector", () => {
       assert.deepEqual(world.names("ReplicationJob"), [metadata.name]);
     });
 
-  it("and a deleted Guest or policy leave the copies", () => {
-    const world = started();
-    world.delete("Guest", "web1");
-    world.settle();
-    assert.deepEqual(
-      world.written.filter((write) => write.includes("Job")),
-      ["delete ReplicationJob web1.n2"],
-      "as it is: Keep",
-    );
-    world.apply(KIND, "other", { guestSelector: { matchLabels: { tier: "none" } } });
-    world.delete(KIND, "web");
-    world.settle();
-    assert.deepEqual(
-      world.written.filter((write) => write.includes("Job")),
-      [],
-      "Kubernetes deletes what it owned",
-    );
-    assert.ok(world.jobs().every(({ spec }) => spec.removalPolicy === "Keep"));
+  for (const [kind, name] of [
+    ["Guest", "web1"],
+    [KIND, "web"],
+  ] as const)
+    it(`and a deleted ${kind} keep the job for a day, and the copy afterwards`, () => {
+      const world = started();
+      world.delete(kind, name);
+      world.settle();
+      assert.match(
+        world.problems().join(),
+        /web Guests.*: web1.* the copies stay.* kubectl delete replicationjob web1.n2/,
+      );
+      world.wallMs += DAY_MS;
+      world.settle();
+      assert.deepEqual(
+        world.written.filter((write) => write.includes("web1.n2")),
+        ["delete ReplicationJob web1.n2"],
+        "as it is: Keep",
+      );
+    });
+});
+
+describe("an old manifest", () => {
+  const two = { targets: { count: 2 } };
+  const slips: Record<string, (world: World) => void> = {
+    "with fewer copies": (world) => world.apply(KIND, "web", { guestSelector: WEB }),
+    "that leaves the guests to a policy with fewer copies": (world) => {
+      world.delete(KIND, "web");
+      world.apply(KIND, "rest", { guestSelector: WEB });
+    },
+  };
+  for (const [name, slip] of Object.entries(slips))
+    it(`${name} destroys none for a day`, () => {
+      const world = started(two);
+      const afterMs = (ms: number) => {
+        world.settle();
+        world.wallMs += ms;
+        world.sync();
+        world.settle();
+        return world.jobs().length;
+      };
+      slip(world);
+      assert.equal(afterMs(DAY_MS - 1000), 4);
+      assert.match(world.problems().join(), /SurplusCopies: .*: web1, web2. From 2026-01-02T00:00:00Z on/);
+      world.apply(KIND, "web", { guestSelector: WEB, ...two });
+      assert.deepEqual([afterMs(DAY_MS), world.problems().filter((each) => !each.includes("Outranked"))], [4, []]);
+      slip(world);
+      assert.equal(afterMs(DAY_MS), 2);
+    });
+
+  it("with a shorter retention changes the jobs after a day, or when that is confirmed", () => {
+    const world = started({ retention: { target: { grid: "7x1d" } } });
+    const gridAfter = (grid: string, ms = 0) => {
+      world.apply(KIND, "web", { guestSelector: WEB, retention: { target: { grid } } });
+      world.settle();
+      world.wallMs += ms;
+      world.settle();
+      return world.jobs()[0]?.spec.retention.target.grid;
+    };
+    assert.deepEqual([gridAfter("24x1h|8x1d"), gridAfter("8x1d", DAY_MS - 1000)], ["24x1h|8x1d", "24x1h|8x1d"]);
+    assert.deepEqual([gridAfter("8x1d", 1000), world.problems(), gridAfter("2x1d")], ["8x1d", [], "8x1d"]);
+    const [, key = "", time = ""] = /RetentionShortened.* --overwrite (.+)=(.+)$/.exec(world.problems().join()) ?? [];
+    world.get(KIND, "web").metadata.annotations = { [key]: time };
+    assert.equal(gridAfter("2x1d"), "2x1d");
   });
+});
+
+it("of overlapping policies, the priority decides, then the protection, then the name, and never the age", () => {
+  const strongestFirst = [
+    { priority: 1, schedule: "weekly" },
+    { mode: "Synchronous", onTargetFailure: "Pause", suspend: true },
+    { mode: "Synchronous", targets: { count: 3 } },
+    { targets: { count: 2 }, schedule: "daily" },
+    { intervalSeconds: 60 },
+    { schedule: "*/5", maxDataAgeSeconds: 900 },
+    { schedule: "*/5" },
+    { schedule: "*/25:00" },
+    { priority: -1, mode: "Synchronous" },
+  ];
+  const world = new World();
+  for (const [i, spec] of [...strongestFirst.entries()].toReversed()) {
+    for (const twin of ["b", "a"]) world.apply(KIND, `p${9 - i}${twin}`, { guestSelector: {}, ...spec });
+    world.wallMs += 1000;
+  }
+  const policies = world.names(KIND).map((name) => world.get<ReplicationPolicy>(KIND, name));
+  assert.deepEqual(
+    policiesOf({ metadata: {} }, policies).map(({ metadata }) => metadata.name),
+    strongestFirst.flatMap((_, i) => [`p${9 - i}a`, `p${9 - i}b`]),
+  );
+});
+
+it("a job that differs from its policy is a problem, until the command in the message is run", () => {
+  const world = started({ mode: "Synchronous", onTargetFailure: "Pause" });
+  const { spec } = world.get<ReplicationJob>("ReplicationJob", "web1.n2");
+  const edited = { ...spec, onTargetFailure: "Continue", bandwidth: "1M" };
+  world.apply("ReplicationJob", "web1.n2", edited);
+  world.settle();
+  const [problem = "", ...others] = world.problems();
+  assert.match(problem, /^ReplicationJob web1.n2 DiffersFromPolicy: .* is "Continue" instead of "Pause"/);
+  const change = JSON.parse(/ -p '(.*)'$/.exec(problem)?.[1] ?? "");
+  assert.deepEqual([change, others], [{ spec: { bandwidth: null, onTargetFailure: "Pause" } }, []]);
+  world.apply("ReplicationJob", "web1.n2", { ...spec });
+  assert.deepEqual(world.problems(), []);
 });

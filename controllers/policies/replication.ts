@@ -1,31 +1,30 @@
 /** Generates the ReplicationJobs of the guests that ReplicationPolicies select. Pure. */
-import { type Cluster, type Guest, type ReplicationJob, withoutStandbys } from "../../crds/index.ts";
+import {
+  type Cluster,
+  type Guest,
+  isGenerated,
+  pendingRemovals,
+  RETENTION_CHANGE_ANNOTATION,
+  type ReplicationJob,
+  withoutStandbys,
+} from "../../crds/index.ts";
 import { storageProblem } from "../replication/index.ts";
-import { apart, type CacheSnapshot, type Work } from "../runtime/index.ts";
+import { apart, type CacheSnapshot } from "../runtime/index.ts";
 import { claim } from "./claims.ts";
 import { copyingOf } from "./copies.ts";
 import { type JobContext, planGuestJobs } from "./guest-jobs.ts";
-import { isManaged } from "./managed.ts";
 import { replicationStatus } from "./replication-status.ts";
+import { type PolicyPlan, TIMES_MS, withoutGuests } from "./status.ts";
 import { Load } from "./targets.ts";
 import { planUnselected, unselectedEvent } from "./unselected.ts";
 
 /** The polling interval while old ReplicationJobs are kept until the jobs that replace them have complete copies. */
 const REPLACING_MS = 10_000;
-/**
- * How often to check for copies that have become too old, and for obsolete ReplicationJobs that are due for deletion.
- */
-const TIMES_MS = 60_000;
-
-export interface ReplicationPlan {
-  readonly work: Work;
-  readonly requeueAfterMs?: number;
-}
 
 /** Computes the writes for all ReplicationPolicies of a namespace. `wallMs` is the current Unix time. */
-export function planReplication(snapshot: CacheSnapshot, cluster: Cluster, wallMs: number): ReplicationPlan {
+export function planReplication(snapshot: CacheSnapshot, cluster: Cluster, wallMs: number): PolicyPlan {
   const { replicationPolicies: policies, guests, jobs } = snapshot;
-  if (policies.length === 0) return { work: apart() };
+  if (policies.length === 0 && !jobs.some(isGenerated)) return { work: apart(), requeueAfterMs: undefined };
   const jobsOf = Map.groupBy(jobs, ({ spec }) => spec.guestName);
   const context = jobContext(snapshot, cluster, jobsOf, wallMs);
   const replicable = guests.filter((guest) => isReplicable(guest, cluster));
@@ -42,22 +41,32 @@ export function planReplication(snapshot: CacheSnapshot, cluster: Cluster, wallM
   });
   const unselected = jobs
     .filter(
-      (job) => isManaged(job) && !policyOf.has(job.spec.guestName) && job.metadata.deletionTimestamp === undefined,
+      (job) => isGenerated(job) && !policyOf.has(job.spec.guestName) && job.metadata.deletionTimestamp === undefined,
     )
     .map((job) => planUnselected(job, snapshot, context));
+  const removals = pendingRemovals(jobs, { ...snapshot, cluster });
   const statusWrites = policies.flatMap((policy) => {
+    const own = plans.flatMap((each) => (each.policy === policy ? [each.plan] : []));
+    const others = overlaps.get(policy.metadata.name) ?? [];
     const progress = {
-      guests: plans.flatMap((each) => (each.policy === policy ? [each.plan] : [])),
-      unselected: unselected.filter(({ owner }) => owner === policy),
-      overlaps: overlaps.get(policy.metadata.name) ?? [],
+      guests: own,
+      overlaps: others,
+      idle: own.length === 0 ? withoutGuests(policy, guests, others) : undefined,
+      removal: removals.filter(({ name }) => name === policy.metadata.name).sort((a, b) => a.timeMs - b.timeMs)[0]
+        ?.finding,
     };
-    return [replicationStatus(policy, progress, wallMs), unselectedEvent(policy, progress.unselected)];
+    return [replicationStatus(policy, progress, wallMs), unselectedEvent(policy, unselected)];
   });
   const isReplacing = plans.some(({ plan }) => plan.isReplacing);
-  const hasTimes = unselected.length > 0 || policies.some(({ spec }) => spec.maxDataAgeSeconds !== undefined);
+  const hasTimes =
+    removals.length > 0 ||
+    jobs.some(({ metadata }) => metadata.annotations?.[RETENTION_CHANGE_ANNOTATION] !== undefined) ||
+    policies.some(({ spec }) => spec.maxDataAgeSeconds !== undefined);
+  const waits = removals.flatMap(({ timeMs }) => (timeMs > wallMs ? timeMs - wallMs : []));
+  const pollMs = isReplacing ? REPLACING_MS : TIMES_MS;
   return {
     work: apart(...plans.flatMap(({ plan }) => plan.work), ...unselected.map(({ work }) => work), ...statusWrites),
-    ...(isReplacing ? { requeueAfterMs: REPLACING_MS } : hasTimes ? { requeueAfterMs: TIMES_MS } : {}),
+    requeueAfterMs: isReplacing || hasTimes ? Math.min(pollMs, ...waits) : undefined,
   };
 }
 

@@ -99,3 +99,35 @@ test("a retention keeps the newest of each period, in its time zone", () => {
   assert.deepEqual(kept({ weekly: 3 }), [0, 2, 4]);
   assert.deepEqual(kept({ last: 2, yearly: 2 }), [0, 1, 4]);
 });
+
+test("a shorter retention, or that of a recreated policy, waits for a day or a confirmation", () => {
+  const guestSnapshots = [30, 20].map((hours) =>
+    snapshot(
+      `s${hours}`,
+      { labels: { "quorate.dev/policy": "p" } },
+      { creationTime: ago(hours * 3600), conditions: [{ type: "Ready", status: "True" }] },
+    ),
+  );
+  const spec = { guestSelector: {}, schedule: "daily", timeZone: "UTC", retention: { last: 1 } };
+  const outcome = (status: object, metadata: object = {}) => {
+    const policy = { metadata: { name: "p", creationTimestamp: ago(1e6), ...metadata }, spec, status };
+    return /"delete"|RetentionShortened/.exec(writes({ guestSnapshots, snapshotPolicies: [policy] }).join())?.[0];
+  };
+  const observed = (last: number) => ({ observedRetention: JSON.stringify({ ...spec, retention: { last } }) });
+  const since = (hours: number) => ({ ...observed(1), retentionChangeTime: ago(hours * 3600) });
+  const confirmed = (hours: number) => ({ annotations: { "quorate.dev/retention-confirmed": ago(hours * 3600) } });
+  assert.equal(outcome({}, { creationTimestamp: ago(-1e7) }), '"delete"', "a date in the future stops nothing");
+  const waits = [outcome(observed(7)), outcome(since(23)), outcome({}, { creationTimestamp: ago(9) })];
+  assert.deepEqual([...waits, outcome(since(2), confirmed(3))], Array(4).fill("RetentionShortened"));
+  assert.deepEqual(
+    [outcome(observed(1)), outcome(since(25)), outcome(since(2), confirmed(2))],
+    Array(3).fill('"delete"'),
+  );
+});
+
+test("a policy whose selector matches no guest is not Ready", () => {
+  const spec = { guestSelector: { matchLabels: { tier: "glod" } }, schedule: "daily", timeZone: "UTC" };
+  const snapshotPolicies = [{ metadata: { name: "p", creationTimestamp: ago(1) }, spec }];
+  assert.match(writes({ guestSnapshots: [], snapshotPolicies }).join(), /NothingSelected/);
+  assert.doesNotMatch(writes({ guestSnapshots: [], snapshotPolicies, guests: [] }).join(), /NothingSelected/);
+});

@@ -91,7 +91,11 @@ export function planSnapshots(
   const planned = policies
     .filter((one) => isUp && stays(one))
     .map((one) =>
-      planPolicy(one, withoutStandbys([...guests.values()], snapshot.guestMirrors), objects, { cluster, wallMs }),
+      planPolicy(one, withoutStandbys([...guests.values()], snapshot.guestMirrors), objects, {
+        cluster,
+        everyGuest: snapshot.guests,
+        wallMs,
+      }),
     );
   const times = [...undecided, ...planned.map(({ nextMs }) => nextMs)].filter((at) => at > wallMs);
   const brought = objects.map((object) => {

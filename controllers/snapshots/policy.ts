@@ -7,12 +7,17 @@ import {
   type Guest,
   type GuestSnapshot,
   hadDisks,
+  isKeptAfterChange,
   isKeptAfterRestore,
   isSelected,
   MANAGERS,
+  nothingSelected,
   POLICY_LABEL,
   pastMs,
   retained,
+  retentionChangeMs,
+  retentionNotice,
+  retentionStatus,
   SNAPSHOT_POLICIES,
   type SnapshotPolicy,
   volumesOf,
@@ -22,11 +27,18 @@ import { conditionsOf, ownStatusDiffers } from "../conditions.ts";
 import { apart, inOrder, NOTHING, type Work } from "../runtime/index.ts";
 import { scheduleState } from "../schedule-state.ts";
 
+interface Surroundings {
+  readonly cluster: Cluster | undefined;
+  /** The namespace's Guests, including standbys. */
+  readonly everyGuest: readonly Guest[];
+  readonly wallMs: number;
+}
+
 export function planPolicy(
   policy: SnapshotPolicy,
   all: readonly Guest[],
   objects: readonly GuestSnapshot[],
-  { cluster, wallMs }: { readonly cluster: Cluster | undefined; readonly wallMs: number },
+  { cluster, everyGuest, wallMs }: Surroundings,
 ): { work: Work; nextMs: number } {
   const { metadata, spec, status } = policy;
   const guests = all.filter(
@@ -45,18 +57,30 @@ export function planPolicy(
   const asked = isDue
     ? guests.filter((guest) => !ownOf(guest).some(isServed)).map((guest) => ask(policy, guest, wallMs))
     : [];
-  const expired = (isActive ? guests : [])
+  const beyond = (isActive ? guests : [])
     .flatMap((guest) => beyondRetention(policy, ownOf(guest), wallMs))
     .filter((one) => !isKeptAfterRestore(cluster, timeOf(one), wallMs));
-  const ready = readiness(policy, problem, guests.flatMap(ownOf));
+  const expired = beyond.filter((one) => !isKeptAfterChange(policy, timeOf(one), wallMs));
+  const unmatched = isActive ? nothingSelected(spec.guestSelector, everyGuest) : undefined;
+  const findings: Finding[] = [unmatched ?? { type: "Ready", ...readiness(policy, problem, guests.flatMap(ownOf)) }];
+  if (expired.length < beyond.length)
+    findings.push(retentionNotice("SnapshotPolicy", metadata, retentionChangeMs(policy, wallMs)));
   const wanted = {
     observedGeneration: metadata.generation ?? 0,
     guests: guests.length,
     ...times,
-    conditions: conditionsOf([{ type: "Ready", ...ready }], status?.conditions, metadata.generation, rfc3339(wallMs)),
+    ...retentionStatus(policy, wallMs),
+    conditions: conditionsOf(findings, status?.conditions, metadata.generation, rfc3339(wallMs)),
   };
-  const fields = ["observedGeneration", "guests", "lastScheduleTime", "nextScheduleTime"] as const;
-  const shown = ownStatusDiffers(status, wanted, fields, ["Ready"])
+  const fields = [
+    "observedGeneration",
+    "guests",
+    "lastScheduleTime",
+    "nextScheduleTime",
+    "observedRetention",
+    "retentionChangeTime",
+  ] as const;
+  const shown = ownStatusDiffers(status, wanted, fields, ["Ready", "RemovalPending"])
     ? applyStatus(SNAPSHOT_POLICIES, { metadata: identityOf(policy), status: wanted }, MANAGERS.snapshots)
     : NOTHING;
   return {

@@ -22,6 +22,19 @@ const MOVE_BLOCKED: Advice = [
   "It keeps running, and maintenance waits for it. Remove the cause, or migrate it with --relocate.",
   WHY,
 ];
+const RETENTION_SHORTENED: Advice = [
+  "Warning",
+  60,
+  "A shorter retention will destroy data",
+  "Restore the longer retention within a day. If the change is meant, the message says how to apply it now.",
+];
+const NOTHING_SELECTED: Advice = [
+  "Info",
+  3600,
+  "Policy selects no guest",
+  "It protects nothing. Correct its selector or the guests' labels, or delete it.",
+  "get guests --show-labels",
+];
 
 /** The advice for each problem, keyed by `<kind>` or `<kind> <condition or reason>`. The web UI keeps this order. */
 export const ADVICE: Readonly<Record<string, Advice>> = {
@@ -188,6 +201,30 @@ export const ADVICE: Readonly<Record<string, Advice>> = {
     "A failover would lose more than planned. Fix the cause in the message or the job's log, then run the job.",
     "quorate replication log {}",
   ],
+  "HAPolicy RemovalPending": [
+    "Warning",
+    60,
+    "Guests will leave HA",
+    "They stay under HA until the time in the message. Undo the change, or end the wait as the message says.",
+    "get haresources -l quorate.dev/policy={}",
+  ],
+  "ReplicationPolicy RemovalPending": [
+    "Warning",
+    60,
+    "Guests will lose copies",
+    "The jobs stay until the time in the message. Undo the change, or end the wait as the message says.",
+    "get replicationjobs -l quorate.dev/policy={}",
+  ],
+  "ReplicationPolicy RetentionShortened": RETENTION_SHORTENED,
+  "SnapshotPolicy RetentionShortened": RETENTION_SHORTENED,
+  "BackupPolicy RetentionShortened": RETENTION_SHORTENED,
+  "Mirror RetentionShortened": RETENTION_SHORTENED,
+  "ReplicationJob Overridden": [
+    "Warning",
+    3600,
+    "Job differs from its policy",
+    "Applying the policy does not undo this. Run the command in the message, or remove the job's label quorate.dev/policy to make it your own.",
+  ],
   ReplicationPolicy: [
     "Warning",
     300,
@@ -293,6 +330,10 @@ export const ADVICE: Readonly<Record<string, Advice>> = {
     "Nothing backs them up by schedule.",
     "get backuppolicies",
   ],
+  "HAPolicy NothingSelected": NOTHING_SELECTED,
+  "ReplicationPolicy NothingSelected": NOTHING_SELECTED,
+  "SnapshotPolicy NothingSelected": NOTHING_SELECTED,
+  "BackupPolicy NothingSelected": NOTHING_SELECTED,
   "Cluster TopologySound": [
     "Info",
     3600,

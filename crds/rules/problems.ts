@@ -4,16 +4,20 @@ import { type Finding, findCondition } from "../conditions.ts";
 import type {
   Backup,
   BackupStore,
+  Cluster,
   ClusterNode,
   Condition,
   Guest,
   GuestMirror,
   HAResource,
   ReplicationJob,
+  ReplicationPolicy,
   Severity,
 } from "../types.ts";
 import { withoutStandbys } from "./mirror-holds.ts";
+import { overridesOf, pendingRemovals, pendingRetentions } from "./policy-problems.ts";
 import { ADVICE, type Advice } from "./problem-advice.ts";
+import { NOTHING_SELECTED } from "./selector.ts";
 import { IN_SYNC, SYNC_REASONS } from "./sync.ts";
 import { pastMs } from "./wrong-clock.ts";
 
@@ -62,6 +66,7 @@ const FAILED_CHANGES = new Set(["DeviceNotChanged", "DeviceNotReleased", "LimitN
 /** A RecoveryPoint's condition Expiring has one of these reasons while it stays until a person discards or keeps it. */
 export const UNDECIDED_POINT_REASONS = ["LostWrites", "GuestGone", "VolumeGone", "ForeignData"] as const;
 const SAFEGUARDS = new Set(["BackupStore", "BackupPolicy", "SnapshotPolicy", "FailoverTest"]);
+const POLICIES = ["HAPolicy", "ReplicationPolicy", "SnapshotPolicy", "BackupPolicy"];
 /** `<kind> <condition reason>` -> problem type, for problems identified by a reason instead of a condition type. */
 const BY_REASON: Readonly<Record<string, string>> = {
   "ClusterNode StorageTrialFailed": "StorageTrialFailed",
@@ -72,6 +77,8 @@ const BY_REASON: Readonly<Record<string, string>> = {
   "GuestMirror BothPrimary": "BothPrimary",
   "GuestMirror WaitsForPeer": "WaitsForPeer",
   "GuestMirror Stale": "Stale",
+  ...Object.fromEntries(POLICIES.map((kind) => [`${kind} ${NOTHING_SELECTED}`, NOTHING_SELECTED])),
+  ...Object.fromEntries([...POLICIES, "Mirror"].map((kind) => [`${kind} RetentionShortened`, "RetentionShortened"])),
   ...Object.fromEntries(UNDECIDED_POINT_REASONS.map((reason) => [`RecoveryPoint ${reason}`, "Undecided"])),
 };
 const DAY_MS = 86_400_000;
@@ -96,7 +103,23 @@ export function findProblems(objects: readonly Subject[], nowMs: number): Proble
     });
   });
   const isSymptom = symptomsAmong(found);
-  return found.map((each) => ({ ...each, isSymptom: isSymptom(each) }));
+  return [...found.map((each) => ({ ...each, isSymptom: isSymptom(each) })), ...delayedChanges(objects)];
+}
+
+/** What policies and Mirrors are about to remove. A later change has another key, so that it is notified too. */
+function delayedChanges(objects: readonly Subject[]): Problem[] {
+  const byKind = Map.groupBy(objects, ({ kind }) => kind);
+  const all = <T>(kind: string) => (byKind.get(kind) ?? []) as T[];
+  const jobs = all<ReplicationJob>("ReplicationJob");
+  const removals = pendingRemovals([...all<HAResource>("HAResource"), ...jobs], {
+    cluster: all<Cluster>("Cluster")[0],
+    guests: all<Guest>("Guest"),
+    replicationPolicies: all<ReplicationPolicy>("ReplicationPolicy"),
+  });
+  return [...removals, ...pendingRetentions(jobs, all("GuestMirror"))].map(({ kind, name, timeMs, finding }) => {
+    const found = problem(typeOf(kind, finding), name, finding.message, [finding]);
+    return { ...found, key: `${found.key}/${finding.reason}/${timeMs}` };
+  });
 }
 
 /** Ongoing and recent fences and failovers, which no condition reports. */
@@ -174,6 +197,9 @@ export function isBad({ type, status }: Pick<Condition, "type" | "status">): boo
 
 /** Whether an unhealthy-looking condition is expected, such as Ready=False on a Guest that was stopped on purpose. */
 function isNormal(kind: string, { type, status, reason }: Condition): boolean {
+  if (reason === NOTHING_SELECTED) return false;
+  // The HAResources of an HAPolicy show its failures.
+  if (kind === "HAPolicy") return true;
   // Being suspended, or not having run yet, is normal for backups, snapshot policies and FailoverTests.
   if (SAFEGUARDS.has(kind)) return status !== "False" || reason === "Suspended" || reason === "NotRunYet";
   if (kind === "RecoveryPoint") return type !== "Expiring";
@@ -228,6 +254,8 @@ function badConditions(object: Subject, nowMs: number): Finding[] {
     ...shown,
     ...failedChange(object),
     ...blockedMove(object),
+    ...shortenedRetention(object),
+    ...(kind === "ReplicationJob" ? overridesOf(object as ReplicationJob) : []),
     ...undecidedPoint(object),
     ...overdueVerification(object, nowMs),
   ];
@@ -236,6 +264,11 @@ function badConditions(object: Subject, nowMs: number): Finding[] {
 function failedChange(object: Subject): Finding[] {
   const restart = findCondition(object, "RestartRequired");
   return restart?.status === "True" && FAILED_CHANGES.has(restart.reason) ? [restart] : [];
+}
+
+function shortenedRetention(object: Subject): Finding[] {
+  const pending = findCondition(object, "RemovalPending");
+  return pending?.reason === "RetentionShortened" ? [pending] : [];
 }
 
 function blockedMove(object: Subject): Finding[] {

@@ -26,6 +26,17 @@ export function isSelected(
   );
 }
 
+/** Reason of a policy's condition Ready: the namespace has Guests, and the selector matches none, as after a typo. */
+export const NOTHING_SELECTED = "NothingSelected";
+
+/** The condition Ready of a policy whose selector is probably mistyped. */
+export function nothingSelected(selector: Selector, all: readonly Parameters<typeof isSelected>[1][]) {
+  const guests = all.filter((guest) => isSelected({}, guest));
+  if (guests.length === 0 || guests.some((guest) => isSelected(selector, guest))) return undefined;
+  const message = "spec.guestSelector matches no Guest; compare it with kubectl get guests --show-labels";
+  return { type: "Ready", status: "False", reason: NOTHING_SELECTED, message } as const;
+}
+
 function isMet({ operator, values = [] }: Requirement, label: string | undefined): boolean {
   switch (operator) {
     case "In":

@@ -122,10 +122,11 @@ describe("a cluster that Flux applies", { skip: whyNoControlPlane() ?? false }, 
   });
 
   it("is healthy with objects that are idle on purpose", async () => {
-    const none = { guestSelector: { matchLabels: { no: "guest" } } };
+    // The page's guest has a ReplicationPolicy of its own.
+    const outranked = withSpec(EXAMPLE.ReplicationPolicy, { guestSelector: {}, priority: -1 });
     const idle = [
       withSpec(EXAMPLE.HARule, { enabled: false }),
-      ...[EXAMPLE.HAPolicy, EXAMPLE.ReplicationPolicy].map((object) => withSpec(object, none)),
+      outranked,
       ...[EXAMPLE.ReplicationJob, EXAMPLE.SnapshotPolicy].map((object) => withSpec(object, { suspend: true })),
       withSpec(EXAMPLE.FailoverTest, {
         schedule: new Date(Date.now() + 3 * 86_400_000).toUTCString().slice(0, 3).toLowerCase(),
@@ -134,6 +135,15 @@ describe("a cluster that Flux applies", { skip: whyNoControlPlane() ?? false }, 
     git.push(...idle);
     await flux(idle, "apply");
     await untilHealthy(idle);
+  });
+
+  it("is not healthy with a policy whose selector is mistyped", async () => {
+    const mistyped = withSpec(EXAMPLE.HAPolicy, { guestSelector: { matchLabels: { no: "guest" } } });
+    git.push(mistyped);
+    await flux([mistyped], "apply");
+    const isNoticed = async () => crds.findCondition(await stored("HAPolicy"), "Ready")?.reason === "NothingSelected";
+    await waitFor(isNoticed, WAIT_MS, "the policy's condition");
+    await assertHealth([await stored("HAPolicy")], WAITING);
   });
 
   it("replaces the default status of the other kinds too", async () => {

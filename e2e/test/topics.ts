@@ -263,6 +263,7 @@ export const SUITES: Readonly<Record<string, Readonly<Record<string, Topic>>>> =
         "simulator/exemptions.test.ts",
         "simulator/growth.test.ts",
         "simulator/joining.test.ts",
+        "simulator/policies.test.ts",
         "simulator/renumbering.test.ts",
         "simulator/replacement.test.ts",
         "simulator/start-requests.test.ts",

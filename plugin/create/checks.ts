@@ -6,7 +6,7 @@ import {
   type ClusterStorage,
   type GuestImage,
   type HAPolicy,
-  isSelected,
+  policiesOf,
   type ReplicationPolicy,
 } from "../../crds/index.ts";
 import { bytes } from "../shared/age.ts";
@@ -45,14 +45,13 @@ export function check(request: Request, context: CreateContext): Verdict {
   checkImages(request, context.images);
   checkTemplate(request);
   checkBridge(request.bridge, context.nodes);
-  const selectsIt = ({ spec }: HAPolicy | ReplicationPolicy) =>
-    isSelected(spec.guestSelector, { metadata: { labels: { [GUEST_LABEL]: name } } });
-  const policy = context.replicationPolicies.find(selectsIt)?.metadata.name;
+  const labelled = { metadata: { labels: { [GUEST_LABEL]: name } } };
+  const policy = policiesOf(labelled, context.replicationPolicies)[0]?.metadata.name;
   if (copies > 0) for (const each of local.length > 0 ? local : [storage]) checkCopies(copies, each, context.nodes);
   // `--copies` creates a ReplicationPolicy named after the guest. Refuse if another policy already selects the guest.
   if (copies > 0 && policy !== undefined && policy !== name)
     throw usageError(`ReplicationPolicy "${policy}" selects ${name} and decides on its copies; leave out --copies`);
-  const starts = request.ha === true || context.haPolicies.some(selectsIt);
+  const starts = request.ha === true || policiesOf(labelled, context.haPolicies).length > 0;
   const hasLogin = request.sshKeys.length > 0 || request.password !== undefined || request.userData !== undefined;
   const isStuck = starts && copies === 0 && policy === undefined && local.length > 0;
   const warnings = [

@@ -22,8 +22,10 @@ import {
   type Guest,
   type GuestMirror,
   HA_GROUPS,
+  HA_POLICIES,
   HA_RESOURCES,
   HA_RULES,
+  type HAPolicy,
   type HAResource,
   MIGRATIONS,
   MIRRORS,
@@ -154,6 +156,7 @@ export type Safeguard =
   | ClusterPeer
   | Mirror
   | GuestMirror
+  | HAPolicy
   | ReplicationPolicy;
 
 export async function readSafeguards(client: Reader, namespace: string): Promise<Safeguard[]> {
@@ -167,6 +170,7 @@ export async function readSafeguards(client: Reader, namespace: string): Promise
     CLUSTER_PEERS,
     MIRRORS,
     GUEST_MIRRORS,
+    HA_POLICIES,
     REPLICATION_POLICIES,
   ];
   return (await Promise.all(types.map((type) => listIfServed<Safeguard>(client, type, namespace)))).flatMap(byName);

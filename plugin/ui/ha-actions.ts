@@ -1,5 +1,5 @@
 /** The page's changes of an HAResource, for which the command line uses plain kubectl. */
-import { GUESTS, HA_POLICIES, HA_RESOURCES, isSelected } from "../../crds/index.ts";
+import { GUESTS, HA_POLICIES, HA_RESOURCES, policiesOf } from "../../crds/index.ts";
 import type { Connection } from "../shared/connection.ts";
 import { usageError } from "../shared/failures.ts";
 import { clearError } from "../start-stop/command.ts";
@@ -13,7 +13,7 @@ export async function leaveError(at: Connection, name: string): Promise<string> 
 export async function leaveHa({ client, namespace }: Connection, name: string): Promise<string> {
   const key = { namespace, name };
   const [guest, policies] = await Promise.all([client.get(GUESTS, key), client.list(HA_POLICIES, { namespace })]);
-  const policy = guest && policies.items.find(({ spec }) => isSelected(spec.guestSelector, guest));
+  const policy = guest && policiesOf(guest, policies.items)[0];
   if (policy !== undefined)
     throw usageError(
       `HAPolicy "${policy.metadata.name}" selects ${name}, and would put it under HA again; change the guest's labels, or the policy's guestSelector`,

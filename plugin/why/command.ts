@@ -1,6 +1,7 @@
 import type { Command } from "commander";
+import { HA_POLICIES, REPLICATION_POLICIES } from "../../crds/index.ts";
 import { mirrorReports, readMirroring } from "../reports/mirrors.ts";
-import { readCluster, readWarnings } from "../shared/cluster-view.ts";
+import { listIfServed, readCluster, readWarnings, type Safeguard } from "../shared/cluster-view.ts";
 import { clock, type Format, formatOption, show, withConnection } from "../shared/command-line.ts";
 import { type Connection, objectName } from "../shared/connection.ts";
 import { notFound } from "../shared/failures.ts";
@@ -23,6 +24,10 @@ async function explain({ client, namespace }: Connection, guest: string, format:
   if (![...view.resources, ...view.guests].some(({ metadata }) => metadata.name === guest))
     throw notFound("HAResource", "haresources", guest, namespace);
   const mirrors = mirrorReports(await readMirroring(client, namespace));
-  const report = whyReport(view, guest, await readWarnings(client, namespace, "HAResource", guest), mirrors);
+  const policies = await Promise.all(
+    [HA_POLICIES, REPLICATION_POLICIES].map((type) => listIfServed<Safeguard>(client, type, namespace)),
+  );
+  const warnings = await readWarnings(client, namespace, "HAResource", guest);
+  const report = whyReport(view, guest, warnings, mirrors, policies.flat());
   show(format, report, (nowMs, style) => explainResource(report, nowMs, style));
 }

@@ -5,12 +5,13 @@ import {
   type Guest,
   guestsOfRule,
   type HAResource,
+  policiesOf,
   type ResolvedRule,
 } from "../../crds/index.ts";
 import type { Event } from "../../lib/kube/index.ts";
 import { type GuestMirrorReport, whyHeld } from "../reports/mirrors.ts";
 import { unconfirmedSinceOf } from "../reports/status.ts";
-import { type ClusterView, timeOfEvent } from "../shared/cluster-view.ts";
+import { type ClusterView, type Safeguard, timeOfEvent } from "../shared/cluster-view.ts";
 import { moveObstacle, moveTexts } from "../shared/volume-move-text.ts";
 import { isInForce, type NodeVerdict, nodeVerdicts, whereDataIs } from "./node-verdicts.ts";
 import { reasonsOf, reasonsWithoutHa } from "./reasons.ts";
@@ -90,6 +91,7 @@ export function whyReport(
   name: string,
   warnings: readonly Event[],
   mirrors: readonly GuestMirrorReport[] = [],
+  safeguards: readonly Safeguard[] = [],
 ): WhyReport {
   const guest = view.guests.find(({ metadata }) => metadata.name === name);
   const resource = view.resources.find(({ metadata }) => metadata.name === name);
@@ -98,7 +100,10 @@ export function whyReport(
   return {
     name,
     namespace: view.namespace,
-    reasons: [...(held === undefined ? usual() : [held]), ...(guest === undefined ? [] : pendingChanges(guest))],
+    reasons: [
+      ...(held === undefined ? usual() : [held]),
+      ...(guest === undefined ? [] : [...pendingChanges(guest), ...ignoredPolicies(guest, safeguards)]),
+    ],
     guest: guest && guestFacts(view, guest),
     ha: resource && haFacts(view, resource, guest, warnings),
   };
@@ -109,6 +114,20 @@ function pendingChanges(guest: Guest): string[] {
   const restart = findCondition(guest, "RestartRequired");
   const change = restart?.status === "True" ? `a change is not in effect (${restart.reason}): ${restart.message}` : [];
   return moves.concat(moveObstacle(guest)?.message ?? [], change);
+}
+
+function ignoredPolicies(guest: Guest, safeguards: readonly Safeguard[]): string[] {
+  const policies = safeguards.filter((each) => each.kind === "HAPolicy" || each.kind === "ReplicationPolicy");
+  return [...Map.groupBy(policies, ({ kind }) => kind)].flatMap(([kind, ofKind]) => {
+    const [winner, ...ignored] = policiesOf(guest, ofKind);
+    return ignored.map(({ metadata, spec }) => {
+      const isByPriority = (winner?.spec.priority ?? 0) > (spec.priority ?? 0);
+      const cause = isByPriority
+        ? "has a higher spec.priority"
+        : "comes first by its protection or name, at the same spec.priority";
+      return `${kind} "${metadata.name}" selects it too, and is ignored: "${winner?.metadata.name}" ${cause}`;
+    });
+  });
 }
 
 function guestFacts(view: ClusterView, guest: Guest): GuestFacts {

@@ -11,6 +11,7 @@ import {
   type Guest,
   hadDisks,
   isDamaged,
+  isGenerated,
   isNewestOn,
   MIRROR_ANNOTATION,
   notesOf,
@@ -291,7 +292,7 @@ function manifestsOf({ caches }: BackupParts, guest: Guest): object {
     metadata: { name: metadata.name, labels: metadata.labels, annotations: { ...notesOf(metadata), ...annotations } },
   });
   const mirror = { [MIRROR_ANNOTATION]: guest.metadata.annotations?.[MIRROR_ANNOTATION] };
-  const byHand = ({ metadata }: KubeObject) => metadata.ownerReferences === undefined;
+  const byHand = (object: KubeObject) => !isGenerated(object);
   const resources = [caches.resource(name) ?? []].flat().filter(byHand);
   const jobs = caches.jobs().filter((job) => job.spec.guestName === name && byHand(job));
   const items = [

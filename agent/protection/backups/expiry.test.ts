@@ -89,3 +89,17 @@ test("a cluster inherits the backups of its export, unless the original has made
   assert.deepEqual(names(stored), ["untagged", "inherited", "own"]);
   assert.deepEqual(names([...stored, made("twin's", 2, { instance: "first" })]), ["own"]);
 });
+
+test("a shorter retention removes no earlier backup for a day, even before the controller has seen it", () => {
+  const stored = [made("new", 2), made("old", 3)];
+  const removedWith = (status: object) => removed(stored, { policies: [{ ...policies[0], status }] });
+  const since = (days: number) => ({ retentionChangeTime: new Date(NOW - days * DAY_MS).toISOString() });
+  assert.deepEqual(removedWith({ observedRetention: '{"retention":{"daily":7}}' }), []);
+  assert.deepEqual([removedWith(since(0.9)), removedWith(since(1))], [[], ["old"]]);
+});
+
+test("a new policy removes its own backups at once, though their data are older than it", () => {
+  const metadata = { name: "p", creationTimestamp: "1970-04-10T22:00:00Z" };
+  const stored = [made("new", 0), made("web-p-19700410-230000", 0.5), made("web-p-19700410-120000", 0.6)];
+  assert.deepEqual(removed(stored, { policies: [{ ...policies[0], metadata }] }), ["web-p-19700410-230000"]);
+});

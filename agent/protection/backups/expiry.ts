@@ -2,11 +2,13 @@
 import {
   type Backup,
   type BackupPolicy,
+  backupMadeMs,
   backupUidsOf,
   type Cluster,
   type Guest,
   guestsByName,
   hasEnded,
+  isKeptAfterChange,
   isKeptAfterRestore,
   retained,
   stableUid,
@@ -50,12 +52,16 @@ export function expired({
     const guest = guestsByName(guests).get(name);
     return guest !== undefined && backupUidsOf(guest).includes(uid ?? "") ? stableUid(guest) : uid;
   };
-  const old = (isPaused ? [] : policies).flatMap(({ metadata, spec: { retention, timeZone } }) => {
-    const own = good.filter((each) => each.policy === metadata.name && present.has(uidOf(each)));
+  const old = (isPaused ? [] : policies).flatMap((policy) => {
+    const { retention, timeZone } = policy.spec;
+    const own = good.filter((each) => each.policy === policy.metadata.name && present.has(uidOf(each)));
     return [...Map.groupBy(own, (each) => `${each.guest} ${uidOf(each)}`).values()].flatMap((guestBackups) => {
       const kept = retention && retained(guestBackups, ({ timeMs }) => timeMs, retention, timeZone, wallMs);
       return guestBackups.filter(
-        (each) => kept?.has(each) === false && !isKeptAfterRestore(cluster, each.timeMs, wallMs),
+        (each) =>
+          kept?.has(each) === false &&
+          !isKeptAfterRestore(cluster, each.timeMs, wallMs) &&
+          !isKeptAfterChange(policy, backupMadeMs(each.name, each.timeMs), wallMs),
       );
     });
   });

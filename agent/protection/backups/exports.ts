@@ -2,7 +2,7 @@
  * Exports of a cluster's objects in a restic repository. Every later release must read them;
  * docs/reference/backup-format.md describes them.
  */
-import { type BackupPolicy, retained } from "../../../crds/index.ts";
+import { type BackupPolicy, isKeptAfterChange, retained } from "../../../crds/index.ts";
 import type { ResticSnapshot } from "./format.ts";
 import type { Restic } from "./restic.ts";
 
@@ -67,5 +67,6 @@ export function expiredExports(
   const kept = policies.map(({ spec: { retention, timeZone } }) =>
     retention === undefined ? new Set(own) : retained(own, ({ timeMs }) => timeMs, retention, timeZone, wallMs),
   );
-  return own.filter((each) => kept.every((set) => !set.has(each)));
+  const isDelayed = ({ timeMs }: StoredExport) => policies.some((policy) => isKeptAfterChange(policy, timeMs, wallMs));
+  return own.filter((each) => kept.every((set) => !set.has(each)) && !isDelayed(each));
 }

@@ -1,9 +1,8 @@
 import {
-  byAge,
   canBeSynchronous,
   type Guest,
-  isSelected,
-  POLICY_LABEL,
+  isGenerated,
+  policiesOf,
   REPLICATION_POLICIES,
   syncJobOf,
 } from "../../../crds/index.ts";
@@ -18,13 +17,11 @@ export async function requirePolicyJob({ caches, client, namespace }: SyncParts,
   if (guest.status?.startTime !== undefined || !canBeSynchronous(guest, caches.cluster())) return;
   const { name } = guest.metadata;
   const jobs = caches.jobs().filter(({ spec }) => spec.guestName === name);
-  if (syncJobOf(name, jobs) || jobs.some(({ metadata }) => metadata.labels?.[POLICY_LABEL])) return;
+  if (syncJobOf(name, jobs) || jobs.some(isGenerated)) return;
   const { items } = await client.list(REPLICATION_POLICIES, { namespace }).catch((cause: unknown) => {
     throw new StartRefused("PresentUnknown", `cannot read the ReplicationPolicies of Guest "${name}"`, { cause });
   });
-  const [policy] = items
-    .filter(({ metadata, spec }) => !metadata.deletionTimestamp && isSelected(spec.guestSelector, guest))
-    .sort(byAge);
+  const [policy] = policiesOf(guest, items);
   if (policy?.spec.mode !== "Synchronous" || policy.spec.onTargetFailure !== "Pause" || policy.spec.suspend) return;
   throw new StartRefused(
     "TargetNotReady",

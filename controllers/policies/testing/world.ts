@@ -5,6 +5,7 @@ import {
   type Cluster,
   type ClusterNode,
   type DiskInventory,
+  findProblems,
   type Guest,
   type GuestMirror,
   type HAGroup,
@@ -14,7 +15,7 @@ import {
   type ReplicationPolicy,
 } from "../../../crds/index.ts";
 import { withDefaults } from "../../../crds/testing/validate.ts";
-import type { KubeObject, Write } from "../../../lib/kube/index.ts";
+import type { KubeObject, Lease, Write } from "../../../lib/kube/index.ts";
 import { patched } from "../../../simulator/api/requests.ts";
 import type { CacheSnapshot, Work } from "../../runtime/index.ts";
 import { planPolicies } from "../controller.ts";
@@ -33,6 +34,7 @@ export class World {
   written: string[] = [];
   /** The reasons of the events since the last `settle`. */
   told: string[] = [];
+  leases: Lease[] = [];
   #uids = 0;
 
   constructor(nodes: readonly string[] = ["n1", "n2", "n3"]) {
@@ -122,6 +124,7 @@ export class World {
       resources: this.#all<HAResource>("HAResource"),
       groups: this.#all<HAGroup>("HAGroup"),
       replicationPolicies: this.#all<ReplicationPolicy>("ReplicationPolicy"),
+      leases: this.leases,
       haPolicies: this.#all<HAPolicy>("HAPolicy"),
     } as Partial<CacheSnapshot> as CacheSnapshot;
   }
@@ -138,6 +141,12 @@ export class World {
     const object = this.objects.get(`${kind} ${name}`);
     assert.ok(object, `${kind} ${name}`);
     return object as T;
+  }
+
+  /** The causes of the problems that `status` lists, as `kind name reason: message`. */
+  problems(): string[] {
+    const found = findProblems([...this.objects.values()], this.wallMs).filter(({ kind }) => kind !== "ClusterNode");
+    return found.map(({ kind, name, conditions, cause }) => `${kind} ${name} ${conditions[0]?.reason}: ${cause}`);
   }
 
   /** Formats a condition, e.g. `True Covered: …`. */

@@ -1,13 +1,14 @@
 /** Manages the policies that web UI forms create for one guest. Each has the guest's name, and selects it by label. */
 import { isDeepStrictEqual } from "node:util";
 import {
-  byAge,
   GUESTS,
   type Guest,
   HA_POLICIES,
-  isSelected,
+  type HAPolicy,
   type LabelSelector,
+  policiesOf,
   REPLICATION_POLICIES,
+  type ReplicationPolicy,
 } from "../../../crds/index.ts";
 import type { KubeObject, ResourceType } from "../../../lib/kube/index.ts";
 import { GUEST_LABEL, newObject } from "../../create/index.ts";
@@ -19,13 +20,6 @@ export type Policy = KubeObject & { readonly spec: { readonly guestSelector: Lab
 
 export function isOwn({ metadata, spec }: Policy, { metadata: { name } }: Guest): boolean {
   return metadata.name === name && isDeepStrictEqual(spec.guestSelector, { matchLabels: { [GUEST_LABEL]: name } });
-}
-
-/** The oldest policy that selects the guest and is not being deleted. */
-export function policyOf<P extends Policy>(guest: KubeObject, policies: readonly P[]): P | undefined {
-  return policies
-    .toSorted(byAge)
-    .find(({ metadata, spec }) => !metadata.deletionTimestamp && isSelected(spec.guestSelector, guest));
 }
 
 /** The policy dedicated to this guest, if any. @throws QuorateError Usage if another policy has the guest's name */
@@ -53,9 +47,9 @@ export async function ownChanges<P extends Policy>(
   // Refuse to label the Guest if that would remove it from its current HAPolicy or ReplicationPolicy. Leaving a
   // ReplicationPolicy can destroy the guest's copies.
   const kinds = [await list(context, REPLICATION_POLICIES), await list(context, HA_POLICIES)];
-  const isAffected = (policies: readonly Policy[]) => {
-    const present = policyOf(guest, policies);
-    return present !== undefined && present !== policyOf(labelled.object, policies);
+  const isAffected = (policies: readonly (HAPolicy | ReplicationPolicy)[]) => {
+    const [present] = policiesOf(guest, policies);
+    return present !== undefined && present !== policiesOf(labelled.object, policies)[0];
   };
   if (guest.metadata.labels?.[GUEST_LABEL] !== undefined || kinds.some(isAffected))
     throw usageError(

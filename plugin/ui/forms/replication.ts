@@ -1,8 +1,9 @@
 /** The form for a guest's replication. It can add copies and change their schedule, but never removes a copy. */
 import {
   type Guest,
-  POLICY_LABEL,
+  isGenerated,
   placedVolumes,
+  policiesOf,
   REPLICATION_JOBS,
   REPLICATION_POLICIES,
   type ReplicationJob,
@@ -14,7 +15,7 @@ import { counted } from "../views/scene.ts";
 import { type Change, edited } from "./changes.ts";
 import { field, type GuestForm, guestOf, heading, list } from "./form.ts";
 import type { Input } from "./input.ts";
-import { isOwn, ownChanges, ownPolicy, policyOf } from "./own-policy.ts";
+import { isOwn, ownChanges, ownPolicy } from "./own-policy.ts";
 import { replicationFields, requireJobSchedule } from "./timing.ts";
 
 type Timing = Partial<Pick<ReplicationJob["spec"], "schedule" | "intervalSeconds" | "timeZone">>;
@@ -24,7 +25,7 @@ export const replication: GuestForm = {
   needs: [REPLICATION_POLICIES],
   summary(guest, { cluster, safeguards }) {
     if (!guest.spec.volumes?.length) return undefined;
-    const policy = policyOf(
+    const [policy] = policiesOf(
       guest,
       safeguards.filter((each) => each.kind === "ReplicationPolicy"),
     );
@@ -43,7 +44,7 @@ export const replication: GuestForm = {
       readCreateContext(client, namespace),
       list(context, REPLICATION_JOBS),
     ]);
-    const selecting = policyOf(guest, createContext.replicationPolicies);
+    const [selecting] = policiesOf(guest, createContext.replicationPolicies);
     const policy = selecting ?? ownPolicy(createContext.replicationPolicies, guest);
     const isShared = policy !== undefined && !isOwn(policy, guest);
     const jobs = jobsOf(guest, allJobs);
@@ -113,7 +114,7 @@ function jobsOf(guest: Guest, jobs: readonly ReplicationJob[]): ReplicationJob[]
   return jobs.filter(({ metadata, spec }) => spec.guestName === guest.metadata.name && !metadata.deletionTimestamp);
 }
 
-const isManual = ({ metadata }: ReplicationJob): boolean => metadata.labels?.[POLICY_LABEL] === undefined;
+const isManual = (job: ReplicationJob): boolean => !isGenerated(job);
 
 const timingIn = ({ intervalSeconds, schedule }: { schedule?: string; intervalSeconds?: number | undefined }) =>
   intervalSeconds ?? schedule;

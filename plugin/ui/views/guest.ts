@@ -34,7 +34,7 @@ export async function guestView(scene: Scene, name: string): Promise<GuestView> 
   const guest = cluster.guests.find(({ metadata }) => metadata.name === name);
   const resource = cluster.resources.find(({ metadata }) => metadata.name === name);
   const jobs = status.replicationJobs.filter(({ guestName }) => guestName === name);
-  const why = whyReport(cluster, name, [], status.mirrors);
+  const why = whyReport(cluster, name, [], status.mirrors, scene.safeguards);
   const isIts = (kind = "", object = "") =>
     kind === "ReplicationJob"
       ? jobs.some((job) => job.name === object)

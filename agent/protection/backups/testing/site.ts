@@ -157,7 +157,7 @@ export class Site {
       const world = this.world();
       const plans = [
         planStore(world, this.get(BACKUP_STORES, "vault")),
-        planPolicy(world, this.get(BACKUP_POLICIES, "nightly")),
+        planPolicy(world, this.get(BACKUP_POLICIES, "nightly"), world.guests),
       ];
       for (const work of [...plans.flat(), ...planBackups(world)])
         if (work.verb !== "tell") await execute(this.client, work as Write);

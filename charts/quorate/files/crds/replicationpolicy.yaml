@@ -45,7 +45,7 @@ spec:
           type: integer
           jsonPath: .status.overlapping
           priority: 1
-          description: How many guests it leaves to older policies.
+          description: How many guests it leaves to other policies.
         - name: Reason
           type: string
           jsonPath: .status.conditions[?(@.type=="Ready")].reason
@@ -59,7 +59,7 @@ spec:
           title: ReplicationPolicy
           type: object
           description: >-
-            Replicates all guests with certain labels: it chooses the target nodes, and makes and owns a ReplicationJob for each guest and target. Jobs that
+            Replicates all guests with certain labels: it chooses the target nodes, and makes a ReplicationJob for each guest and target. Jobs that
             were made by hand are not touched.
           required: [spec]
           x-kubernetes-validations:
@@ -88,7 +88,7 @@ spec:
                   title: LabelSelector
                   type: object
                   description: >-
-                    Labels of the Guests that it is for. {} selects all of the namespace. Of several policies that select a guest, the oldest has it.
+                    Labels of the Guests that it is for. {} selects all of the namespace.
                   properties:
                     matchLabels:
                       type: object
@@ -149,6 +149,14 @@ spec:
                               x-kubernetes-validations:
                                 - rule: self.matches('^([A-Za-z0-9]([A-Za-z0-9_.-]*[A-Za-z0-9])?)?$')
                                   message: no label has such a value; use letters, digits and inner hyphens, dots and underscores
+                priority:
+                  type: integer
+                  format: int32
+                  minimum: -1000
+                  maximum: 1000
+                  description: >-
+                    Of several policies that select a guest, the one with the highest priority has it. Among equal ones, the stronger protection decides,
+                    and then the first name. Default 0.
                 targets:
                   title: ReplicationTargets
                   type: object
@@ -391,8 +399,8 @@ spec:
                   maximum: 2592000
                   default: 86400
                   description: >-
-                    How long the jobs of a guest run on when no policy selects it any more. Then they are deleted with their copies. So a mistake in a selector
-                    or in labels can be corrected before anything is lost. Default 86400, a day.
+                    How long a job keeps running when no policy selects its guest any more, or the policy asks for fewer or other copies. Then it is deleted
+                    with its copy. So a mistake can be corrected before anything is lost. Default 86400, a day.
             status:
               title: ReplicationPolicyStatus
               type: object
@@ -418,7 +426,7 @@ spec:
                 overlapping:
                   type: integer
                   format: int32
-                  description: Guests that it selects and that an older policy has.
+                  description: Guests that it selects and that another policy has.
                 conditions:
                   type: array
                   maxItems: 32
@@ -426,7 +434,7 @@ spec:
                   x-kubernetes-list-map-keys: [type]
                   description: >-
                     Current conditions: Ready (every guest has its copies), Fresh (no copy is older than
-                    spec.maxDataAgeSeconds), RemovalPending (jobs of guests that no policy selects any more will be deleted; the message has the time).
+                    spec.maxDataAgeSeconds), RemovalPending (jobs that no policy asks for any more will be deleted; the message has the time).
                   items:
                     title: Condition
                     type: object

@@ -216,6 +216,14 @@ spec:
                   type: integer
                   format: int32
                   description: Guests that it selects, without those that have no disks yet.
+                observedRetention:
+                  type: string
+                  maxLength: 1024
+                  description: The retention, schedule and time zone that the controller saw last, as JSON.
+                retentionChangeTime:
+                  type: string
+                  format: date-time
+                  description: When the retention last became shorter. For a day, it removes nothing that was made before.
                 lastScheduleTime:
                   type: string
                   format: date-time
@@ -230,7 +238,7 @@ spec:
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys: [type]
                   description: >-
-                    Current conditions: Ready (the schedule is valid, and no snapshot has failed).
+                    Current conditions: Ready (the schedule is valid, and no snapshot has failed), RemovalPending (a shorter retention waits; absent otherwise).
                   items:
                     title: Condition
                     type: object

@@ -1,0 +1,53 @@
+/** The marks on the HAResources and ReplicationJobs that policies generate. Pure. */
+import { isDeepStrictEqual } from "node:util";
+import { POLICY_LABEL, POLICY_SETTINGS_ANNOTATION, REMOVAL_DELAY_ANNOTATION, UNSELECTED_ANNOTATION } from "../names.ts";
+import type { KubeObject } from "../resource.ts";
+import type { Cluster, HAResource } from "../types.ts";
+import { lastRestoreMs } from "./ledger.ts";
+
+/** The spec fields that a policy sets on its generated objects. */
+export type PolicySettings = Readonly<Record<string, unknown>>;
+
+type Marked = Pick<KubeObject, "metadata">;
+
+/** Whether a policy generated the object. Policies change no other objects. */
+export function isGenerated({ metadata }: Marked): boolean {
+  return metadata.labels?.[POLICY_LABEL] !== undefined;
+}
+
+/** Whether a policy generated the HAResource, and HA knows of no process of its guest. */
+export function isIdleAndGenerated(resource: HAResource): boolean {
+  return isGenerated(resource) && [undefined, "Queued", "Stopped"].includes(resource.status?.state);
+}
+
+/** The settings that a policy last wrote to the object. */
+export function writtenSettings({ metadata }: Marked): PolicySettings {
+  try {
+    const written: unknown = JSON.parse(metadata.annotations?.[POLICY_SETTINGS_ANNOTATION] ?? "{}");
+    return isObject(written) ? written : {};
+  } catch {
+    return {};
+  }
+}
+
+/**
+ * From when an object that its policy no longer asks for may be deleted, in Unix ms. NaN if it is not marked. An etcd
+ * restore can bring back a label that the user had corrected, so the delay then begins again.
+ */
+export function removalMsOf({ metadata: { annotations = {} } }: Marked, cluster: Cluster | undefined): number {
+  const sinceMs = Math.max(Date.parse(annotations[UNSELECTED_ANNOTATION] ?? ""), lastRestoreMs(cluster) || 0);
+  return sinceMs + Number.parseInt(annotations[REMOVAL_DELAY_ANNOTATION] ?? "", 10) * 1000;
+}
+
+/** The merge patch that turns one value into the other. */
+export function mergePatchOf(from: unknown, to: unknown): unknown {
+  if (to === undefined) return null;
+  if (!isObject(from) || !isObject(to)) return to;
+  const names = [...new Set([...Object.keys(from), ...Object.keys(to)])];
+  const differing = names.filter((name) => !isDeepStrictEqual(from[name], to[name]));
+  return Object.fromEntries(differing.map((name) => [name, mergePatchOf(from[name], to[name])]));
+}
+
+function isObject(value: unknown): value is PolicySettings {
+  return typeof value === "object" && value !== null && !Array.isArray(value);
+}
