@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import {
   awaitsUnplannedPromotion,
+  byPrecedence,
   type ClusterPeer,
   GUESTS_ANNOTATION,
   type Guest,
@@ -18,6 +19,7 @@ import { definitionOrWhy } from "./promoted-definition.ts";
 import { promotedVolumes } from "./promoted-volumes.ts";
 import { advance, begin } from "./promotions.ts";
 import { contactRequest, nextStatus } from "./record.ts";
+import { scheduleOf } from "./schedule.ts";
 import { isStoppedEverywhere, type Site } from "./site.ts";
 import { accept, holders } from "./standby.ts";
 import { step } from "./step.ts";
@@ -793,4 +795,25 @@ describe("a complete copy whose vmid is that of another guest's promoted disks",
   it("is given up while the primary answers", () => assert.equal(yields(true, { role: "Primary" }), true));
   it("is kept if the primary is lost after its reply", () => assert.equal(yields(false, { role: "Primary" }), false));
   it("is kept if the peer has lost the guest", () => assert.equal(yields(true, {}), false));
+});
+
+it("the Mirror with the shorter period has a guest, and its shorter retention waits for a day", () => {
+  const mirror = (name: string, spec: object) => ({ metadata: { name }, spec: { peerName: "west", ...spec } });
+  const mirrors = [mirror("a", { schedule: "daily" }), mirror("b", { intervalSeconds: 60 })].sort(
+    byPrecedence as never,
+  );
+  const retention = { source: { last: 0 }, target: { last: 7 } };
+  const at = (wallMs: number, status: object) => {
+    const [record, guest] = [{ spec: { peerName: "west" }, status }, { metadata: { name: "web" } }];
+    return scheduleOf(
+      { mirrors, wallMs } as never,
+      record as never,
+      guest as never,
+      { phase: "Active", epoch: 1 } as never,
+    );
+  };
+  const changed = at(0, { settings: { retention } });
+  assert.deepEqual([changed.mirrorName, changed.settings], ["b", { intervalSeconds: 60, retention }]);
+  assert.deepEqual(at(86_399_000, changed), changed);
+  assert.deepEqual(at(86_400_000, changed).settings, { intervalSeconds: 60 });
 });

@@ -220,6 +220,15 @@ describe("when nodes change, a ReplicationPolicy", () => {
     for (const job of ["web1.n2", "web3.n1"]) assert.ok(world.names("ReplicationJob").includes(job), job);
   });
 
+  it("drops no copy on the first ClusterNode that is deleted, until it is clear that the others stay", () => {
+    const world = started({ targets: { count: 2 } });
+    world.get("ClusterNode", "n3").metadata.deletionTimestamp = "2026-01-01T00:00:00Z";
+    assert.deepEqual([world.settle(), world.jobs().length], [1000, 4]);
+    world.wallMs += 5000;
+    world.settle();
+    assert.equal(world.jobs().length, 2);
+  });
+
   it("moves copies when labels no longer fit, one for another", () => {
     const labelled = { targets: { nodeSelector: { matchLabels: { disk: "big" } } } };
     const world = new World([]);

@@ -2,7 +2,9 @@
 import {
   type Cluster,
   type Guest,
+  isBeingRemoved,
   isGenerated,
+  isJustDeleted,
   pendingRemovals,
   RETENTION_CHANGE_ANNOTATION,
   type ReplicationJob,
@@ -20,11 +22,15 @@ import { planUnselected, unselectedEvent } from "./unselected.ts";
 
 /** The polling interval while old ReplicationJobs are kept until the jobs that replace them have complete copies. */
 const REPLACING_MS = 10_000;
+const JUST_DELETED_MS = 1_000;
 
 /** Computes the writes for all ReplicationPolicies of a namespace. `wallMs` is the current Unix time. */
 export function planReplication(snapshot: CacheSnapshot, cluster: Cluster, wallMs: number): PolicyPlan {
   const { replicationPolicies: policies, guests, jobs } = snapshot;
   if (policies.length === 0 && !jobs.some(isGenerated)) return { work: apart(), requeueAfterMs: undefined };
+  // The other ClusterNodes may be deleted next, and then no node leaves.
+  if (snapshot.nodes.some((node) => isJustDeleted(node, wallMs) && isBeingRemoved(node, snapshot.nodes)))
+    return { work: apart(), requeueAfterMs: JUST_DELETED_MS };
   const jobsOf = Map.groupBy(jobs, ({ spec }) => spec.guestName);
   const context = jobContext(snapshot, cluster, jobsOf, wallMs);
   const replicable = guests.filter((guest) => isReplicable(guest, cluster));

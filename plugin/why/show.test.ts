@@ -344,3 +344,13 @@ n3     Online   -          none      only when no node of group first-two can ta
     assert.match(why(without), /^- there is no HAGroup "first-two"; apply it, or remove spec\.groupName$/m);
   });
 });
+
+it("names the policy that is ignored for the guest", () => {
+  const policy = (name: string, count: number) => ({
+    kind: "ReplicationPolicy",
+    metadata: { name },
+    spec: { guestSelector: {}, schedule: "*/5", targets: { count } },
+  });
+  const { reasons } = whyReport(labView(NOW), "web1", [], [], [policy("all", 1), policy("db", 2)] as never);
+  assert.match(reasons.join("\n"), /ReplicationPolicy "all" selects it too, and is ignored: "db" comes first/);
+});
