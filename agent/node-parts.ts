@@ -52,7 +52,12 @@ export function clusterParts(
     confinement: () => drivers.confinement,
     machines: () => machines.offer,
     containers: () => drivers.containers,
-    storageFacts: () => inventory.storages.map((each) => ({ ...each, trialProblem: trials?.problems.get(each.name) })),
+    storageFacts: () =>
+      inventory.storages.map((each) => ({
+        ...each,
+        problem: inventory.problemOf(each.name),
+        trialProblem: trials?.problems.get(each.name),
+      })),
     found,
     qdevice: () => qdevice.state,
     hardware: host.hardware,

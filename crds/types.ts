@@ -250,7 +250,8 @@ export interface ClusterStorage {
   keyFile?: string;
   /**
    * Every node sees the same content there (NFS and the like), so guests move without their data. Default false. Type
-   * Directory only. It is not verified: a path that is not really shared loses data on failover.
+   * Directory only. A node on which the share is not mounted does not use it. If nodes mount different shares there, a
+   * failover loses data.
    */
   shared: boolean;
   /**
@@ -285,7 +286,7 @@ export interface ClusterContainers {
  */
 export interface ClusterHostFolder {
   /**
-   * Absolute path on the nodes, without symbolic links.
+   * Absolute path on the nodes. Only root may be able to change its parents, and those of any symbolic link in it.
    */
   path: string;
   /**

@@ -1,4 +1,4 @@
-/** Reads btrfs subvolumes by ioctl, without starting a process. The calls may block, so they use the thread pool. */
+/** Accesses btrfs subvolumes by ioctl, without starting a process. The calls may block, so they use the thread pool. */
 import { constants, lstat, open, readdir } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
 import koffi from "koffi";
@@ -10,14 +10,16 @@ import type { Host } from "./host.ts";
 export const SUBVOLUME_INODE = 256;
 /** Ioctls from linux/btrfs.h. SUBVOL_GETFLAGS fails on a directory that is not a subvolume. */
 const GET_FLAGS = { name: "SUBVOL_GETFLAGS", request: 0x8008_9419, bytes: 8 };
+const SET_FLAGS = { name: "SUBVOL_SETFLAGS", request: 0x4008_941a, bytes: 8 };
 const GET_INFO = { name: "GET_SUBVOL_INFO", request: 0x81f8_943c, bytes: 504 };
 const OFFSET = { generation: 280, uuid: 296, receivedUuid: 328, otransid: 352 };
 const READ_ONLY = 2n;
 
 const ioctl = koffi.load("libc.so.6").func("int ioctl(int fd, unsigned long request, void *argument)");
 
-function query(fd: number, { name, request, bytes }: typeof GET_INFO): Promise<Buffer> {
+function query(fd: number, { name, request, bytes }: typeof GET_INFO, input = 0n): Promise<Buffer> {
   const answer = Buffer.alloc(bytes);
+  answer.writeBigUInt64LE(input);
   return new Promise((resolve, reject) =>
     ioctl.async(fd, request, answer, (error: unknown, result: number) => {
       // Only a negative result is a failure: on Linux 6.1 and 6.12, GET_SUBVOL_INFO succeeds with 1.
@@ -56,6 +58,16 @@ export async function readSubvolume(host: Host, path: string): Promise<Subvolume
   } catch (cause) {
     throw new QuorateError("StorageFailed", `cannot read the subvolume ${path}: ${classify(cause).message}`, { cause });
   }
+}
+
+/** Makes a subvolume writable or read-only. Unlike `btrfs property`, it keeps the received UUID. */
+export async function setSubvolumeAccess(host: Host, path: string, access: "ReadOnly" | "Writable"): Promise<void> {
+  await using folder = await open(host.path(path), constants.O_RDONLY | constants.O_DIRECTORY);
+  await query(folder.fd, SET_FLAGS, access === "ReadOnly" ? READ_ONLY : 0n).catch((cause: unknown) => {
+    throw new QuorateError("StorageFailed", `cannot change the subvolume ${path}: ${classify(cause).message}`, {
+      cause,
+    });
+  });
 }
 
 /** Finds the btrfs subvolumes at or below `path`, without descending into subvolumes or following symlinks. */

@@ -1,4 +1,4 @@
-import { access, constants, statfs } from "node:fs/promises";
+import { access, constants, stat, statfs } from "node:fs/promises";
 import type { Host } from "./host.ts";
 
 /** File system magic numbers, as statfs(2) reports them. */
@@ -9,6 +9,8 @@ export interface FileSystemUse {
   readonly bytes: number;
   readonly freeBytes: number;
   readonly isWritable: boolean;
+  /** The device and inode of the path, which change when something is mounted or unmounted there. */
+  readonly identity: string;
 }
 
 /**
@@ -24,7 +26,8 @@ export async function fileSystemUse(host: Host, hostPath: string): Promise<FileS
       () => true,
       () => false,
     );
-    return { type, bytes: blocks * bsize, freeBytes: bavail * bsize, isWritable };
+    const { dev, ino } = await stat(path);
+    return { type, bytes: blocks * bsize, freeBytes: bavail * bsize, isWritable, identity: `${dev}:${ino}` };
   } catch (error) {
     if (["ENOENT", "ENOTDIR"].includes((error as NodeJS.ErrnoException).code ?? "")) return undefined;
     throw error;

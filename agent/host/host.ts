@@ -52,6 +52,8 @@ export interface Host {
   readonly keeper?: KeeperTransport | undefined;
   /** Replaces the disk I/O of backups, for a host whose disks are simulated. */
   readonly pieces?: Pieces | undefined;
+  /** Set if this process cannot open the files of the host, so that `path` is unusable. For tests through SSH. */
+  readonly isRemote?: true;
   /** An id that changes with every boot, even if the host is a container, where the kernel's boot id does not. */
   bootId(): Promise<string>;
 }

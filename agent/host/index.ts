@@ -4,9 +4,16 @@
  */
 
 export { unbindElsewhere } from "./bind-mounts.ts";
-export { outermostSubvolumes, readSubvolume, SUBVOLUME_INODE, type Subvolume } from "./btrfs-subvolumes.ts";
+export {
+  outermostSubvolumes,
+  readSubvolume,
+  SUBVOLUME_INODE,
+  type Subvolume,
+  setSubvolumeAccess,
+} from "./btrfs-subvolumes.ts";
 export { BLOCK_BYTES, differingBlocks } from "./differing-blocks.ts";
 export { suitsDirectIo } from "./direct-io.ts";
+export { addLocks, clearLocks, isLocked, readLocks } from "./file-locks.ts";
 export { FILE_SYSTEM_TYPES, fileSystemUse } from "./file-system-use.ts";
 export { backupAt, readWholeFile, removeFile, resolveInRoot, writeFileAtomic } from "./files.ts";
 export { flushDisk } from "./flush-disk.ts";

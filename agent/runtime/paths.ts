@@ -32,6 +32,7 @@ export const PATHS = {
   snapshots: `${STATE}/snapshots`,
   sources: `${STATE}/sources`,
   startBar: `${STATE}/waiting-for-agent`,
+  storageFolders: `${STATE}/storage-folders`,
   storageTrials: `${STATE}/storage-trials`,
   syncTargets: `${STATE}/sync`,
   syncCopies: `${STATE}/sync-copies`,
@@ -42,6 +43,7 @@ export const PATHS = {
   // These paths are in memory: they survive a restart of the agent, but not a reboot.
   run: RUN,
   agentLock: `${RUN}/agent.lock`,
+  archiveAccounts: `${RUN}/archive-accounts`,
   backupAccess: `${RUN}/backups`,
   bootOrder: `${RUN}/boot-order.json`,
   containers: `${RUN}/containers`,

@@ -118,6 +118,7 @@ export const SUITES: Readonly<Record<string, Readonly<Record<string, Topic>>>> =
     "file-systems": { only: FILE_SYSTEMS, also: [COPIER] },
     "file-systems-btrfs": {
       only: [...FILE_SYSTEMS, "agent/storage/drivers/btrfs/btrfs-confined.host.test.ts"],
+      also: ["agent/storage/drivers/btrfs/btrfs-debian-kernel.host.test.ts"],
       env: BTRFS,
     },
   },

@@ -29,6 +29,7 @@ const FILES: Partial<Record<Name, readonly [content: string, ifDamaged?: string]
   snapshots: ["records of snapshots", "rewritten; deleted snapshots stay on copies that were unreachable"],
   sources: ["the disks that a clone or restore has filled", "error: this host fills no disks"],
   startBar: ["blocks guests' units until the agent runs"],
+  storageFolders: ["the mounts that hold storages", "the folder is judged as at its first use"],
   storageTrials: ["results of storage trials", "the trial is repeated"],
   syncTargets: ["the disks of synchronous copies", "error"],
   syncCopies: [

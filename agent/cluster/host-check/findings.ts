@@ -230,9 +230,11 @@ async function storage(host: Host, node: string, planned: ClusterStorage): Promi
   const cluster = { spec: { storages: [planned] } } as Cluster;
   const driver = new Storages({ host, node, cluster: () => cluster }).of(planned.name);
   if (driver === undefined) return ["Missing", "the Cluster gives it no known type, or no dataset or path"];
-  const state = (await driver.health?.()) ?? "Available";
+  const problems: string[] = [];
+  const state = (await driver.health?.(undefined, (problem) => problems.push(problem))) ?? "Available";
   const place = `${type} ${dataset ?? path}`;
   if (state === "Available") return trial(host, planned, place);
+  if (problems[0] !== undefined && (await host.folders.isThere(path ?? "/"))) return ["Missing", problems[0]];
   const make =
     type === "ZFS" ? `import the pool, or run: zfs create -o mountpoint=/srv/guests ${dataset}` : "create or mount it";
   return ["Missing", state === "Missing" ? `there is no ${place}; ${make}` : `${place} is ${state.toLowerCase()}`];

@@ -13,7 +13,10 @@ import type { QDeviceState } from "../qdevice/index.ts";
 import { inactiveAddresses } from "./inactive-addresses.ts";
 import { type LinkFacts, linkStatus, linksHealthy, linksUp } from "./node-links.ts";
 
-type StorageFacts = StorageReport & { readonly trialProblem?: string | undefined };
+type StorageFacts = StorageReport & {
+  readonly problem?: string | undefined;
+  readonly trialProblem?: string | undefined;
+};
 
 /** What the agent knows of its host at one moment. */
 export interface NodeFacts extends LinkFacts {
@@ -276,7 +279,9 @@ function storagesAvailable(storages: readonly StorageFacts[]): Finding {
     return { type, status: "False", reason: "StorageTrialFailed", message };
   }
   const which = failed.map(({ name, state }) => `storage "${name}" is ${state.toLowerCase()}`).join(", ");
-  const message = `${which}; its guests under HA fail over to their copies. Repair the pool, free space in it, or raise the quota. If it is suspended, reboot the host`;
+  const general = "Repair the pool, free space in it, or raise the quota. If it is suspended, reboot the host";
+  const remedies = [...new Set(failed.map(({ problem }) => problem ?? general))].join(". ").slice(0, 800);
+  const message = `${which}; its guests under HA fail over to their copies. ${remedies}`;
   return { type, status: "False", reason: `Storage${failed[0].state}`, message };
 }
 

@@ -1,6 +1,7 @@
 import { QuorateError } from "../../../lib/errors.ts";
 import type { Host } from "../../host/index.ts";
 import { inUnits, PATHS } from "../../runtime/index.ts";
+import { requireMounted } from "../../storage/drivers/index.ts";
 import { HEAD_BYTES, refused } from "./formats.ts";
 
 const GIB = 1024 ** 3;
@@ -52,6 +53,7 @@ export class ImageStore {
   /** Creates or reuses an import's work folder, which only IMAGE_USER can enter. @returns its path */
   async begin(key: string): Promise<string> {
     const folder = `${PATHS.imageStore}/${key}.work`;
+    await requireMounted(this.#host, { path: PATHS.imageStore, owner: "the image store", reason: "StorageMissing" });
     await this.#host.folders.make(PATHS.imageStore, 0o755);
     await this.#host.folders.make(folder, 0o700);
     await this.give(folder);

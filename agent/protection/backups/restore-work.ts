@@ -282,7 +282,11 @@ async function withDisks(
   try {
     await DOWNLOAD.write(host, `${DOWNLOADS}/${vmid}`, configs);
     const folders = new Map<string, string>();
-    for (const config of configs) folders.set(config.name, await openScratch(host, config, vmid));
+    for (const config of configs) {
+      // Listing fails on a storage that is not mounted, so that nothing is downloaded into its mount point.
+      await parts.storages.of(config.name)?.list();
+      folders.set(config.name, await openScratch(host, config, vmid));
+    }
     const { disks, id, timeMs } = await withStore(parts, source.storeName, signal, async (repository) => {
       const backup = await repository.open(wantedBackup(parts, guest, source));
       const { volumes: stored, fileSystems } = backup.index;

@@ -2,6 +2,7 @@
 import { BACKUP_STORES, type BackupStore, type ClusterNode, repositoryIdOf } from "../../../crds/index.ts";
 import { classify, QuorateError } from "../../../lib/errors.ts";
 import { patchStatus } from "../../runtime/index.ts";
+import { requireMounted } from "../../storage/drivers/index.ts";
 import { syncBackups } from "./catalog.ts";
 import { cleanUp } from "./cleanup.ts";
 import { exportIfDue } from "./export-work.ts";
@@ -63,10 +64,12 @@ async function open(parts: BackupParts, store: BackupStore, repository: Reposito
   await patchStatus(parts, BACKUP_STORES, store, { repositoryId });
 }
 
-/** Throws if a local store's folder is missing. Restic would create it, on the root disk if a mount is missing. */
+/** Throws if a local store's folder is missing or not mounted. Restic would create the repository on the root disk. */
 async function requireFolder({ host, node }: BackupParts, { metadata, spec: { folder } }: BackupStore): Promise<void> {
   if (folder === undefined || (folder.nfs ?? folder.cifs) !== undefined) return;
-  if (await host.folders.isThere(`${folder.path}/.`)) return;
+  const owner = `BackupStore "${metadata.name}" on ${node}`;
+  if (await host.folders.isThere(`${folder.path}/.`))
+    return requireMounted(host, { path: folder.path, owner, reason: "StoreMissing" });
   throw new QuorateError(
     "StoreMissing",
     `BackupStore "${metadata.name}": ${node} has no folder ${folder.path}; mount its file system, or create the folder`,

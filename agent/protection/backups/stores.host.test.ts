@@ -248,6 +248,9 @@ test("a file system that is not mounted gets neither a repository nor a backup",
   await using site = await Site.start({ folder: { path: "/srv/nas/lab" } });
   await site.at(0, 0);
   assert.deepEqual([site.condition("Ready"), await site.sh("ls /srv/nas")], ["False/StoreMissing", ""]);
+  await site.sh("mkdir /srv/nas/lab; echo 'nas:/ /srv/nas nfs nofail' >/run/fstab; mount --bind /run/fstab /etc/fstab");
+  await site.at(0, 0.5);
+  assert.deepEqual([site.condition("Ready"), await site.sh("ls /srv/nas/lab")], ["False/StoreMissing", ""]);
   quickRepository(site.machine.host.path("/run/nas/lab"));
   await site.sh("mount --bind /run/nas /srv/nas");
   await site.at(0, 1);

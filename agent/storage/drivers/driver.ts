@@ -118,9 +118,9 @@ export interface StorageDriver {
 
   /**
    * Whether guests can use the storage. May fail or never return if the storage hangs. `noteFree` receives the free
-   * bytes. Without this method, the storage counts as available if `list` succeeds.
+   * bytes, and `noteProblem` may receive the cause and remedy of a failure. Without this method, the storage counts as available if `list` succeeds.
    */
-  health?(noteFree?: (bytes: number) => void): Promise<StorageState>;
+  health?(noteFree?: (bytes: number) => void, noteProblem?: (message: string) => void): Promise<StorageState>;
 
   /**
    * A value that changes whenever anyone adds, removes or relabels a volume, snapshot or recovery point. Repeated calls

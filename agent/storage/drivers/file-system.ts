@@ -3,7 +3,7 @@
  * in them and stores none of its own state there. File owners are stored as host ids, the same on every host.
  */
 import { QuorateError } from "../../../lib/errors.ts";
-import { type Host, type RunOptions, UntrustedTree } from "../../host/index.ts";
+import { addLocks, clearLocks, type Host, type RunOptions, readLocks, UntrustedTree } from "../../host/index.ts";
 import { PATHS } from "../../runtime/index.ts";
 import { COPY_TIMEOUT_MS, runOnFile } from "./disk-file.ts";
 import { type IdMap, type Root, rangesOf, unpack } from "./unpack.ts";
@@ -109,9 +109,12 @@ async function rsync(
 ): Promise<void> {
   const run = (command: string, ...args: string[]) =>
     host.run(command, args, { timeoutMs: 24 * COPY_TIMEOUT_MS, ...options });
+  // Rsync can neither replace an immutable or append-only file, nor copy these flags.
+  if (!host.isRemote) await clearLocks(host, folder, "All");
   // Delete the destination's hard-linked files: rsync would keep them linked even if they are separate in the source.
   await run("find", folder, "-xdev", "!", "-type", "d", "-links", "+1", "-exec", "rm", "-f", "--", "{}", "+");
   await run("rsync", ...EXACTLY, ...flags, "--delete-before", "--", `${source}/`, `${folder}/`);
+  if (!host.isRemote) await addLocks(host, folder, await readLocks(host, source));
   await run("sync", "--file-system", "--", folder);
 }
 

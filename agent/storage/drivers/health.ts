@@ -1,4 +1,5 @@
 import type { StorageState } from "../../../crds/index.ts";
+import { classify } from "../../../lib/errors.ts";
 import { fileSystemUse, type Host } from "../../host/index.ts";
 
 /** Free space below which a storage counts as full, because guest writes and snapshots start to fail. */
@@ -35,4 +36,22 @@ export async function folderHealth(
   noteFree?.(Number(blocks) * Number(blockBytes));
   if ((await ask("test", "-w", path)).exitCode !== 0) return "Suspended";
   return Number(blocks) * Number(blockBytes) < FULL_BELOW_BYTES ? "Full" : "Available";
+}
+
+/** `state`, or Missing if that describes only the mount point. @param check throws `StorageMissing` in that case */
+export async function unlessUnmounted(
+  state: StorageState,
+  check: () => Promise<unknown>,
+  noteProblem?: (message: string) => void,
+): Promise<StorageState> {
+  if (state === "Suspended") return state;
+  try {
+    await check();
+    return state;
+  } catch (error) {
+    const { reason, message } = classify(error);
+    if (reason !== "StorageMissing") throw error;
+    noteProblem?.(message);
+    return "Missing";
+  }
 }

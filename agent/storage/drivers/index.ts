@@ -17,6 +17,7 @@ export { forgetIdleStamp, idleStamp, rememberIdleStamp } from "./idle-stamps.ts"
 export type { IncomingCopies } from "./incoming.ts";
 export { latestSet } from "./latest-set.ts";
 export { mirrorEpochOn } from "./mirror-epoch.ts";
+export { requireMounted } from "./mounted-folder.ts";
 export {
   checkedJob,
   checkedJobOfSnapshot,

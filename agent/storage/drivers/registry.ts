@@ -7,9 +7,16 @@ import { openZfs } from "./zfs/index.ts";
 
 /**
  * Creates the driver for an entry of `Cluster.spec.storages`, without accessing the storage. Undefined if a required
- * setting is missing. @throws QuorateError InvalidDataset, InvalidPath
+ * setting is missing.
+ * @param hasOtherNodes whether other nodes of the cluster have the storage too
+ * @throws QuorateError InvalidDataset, InvalidPath
  */
-export type OpenStorage = (host: Host, storage: ClusterStorage, node: string) => StorageDriver | undefined;
+export type OpenStorage = (
+  host: Host,
+  storage: ClusterStorage,
+  node: string,
+  hasOtherNodes?: boolean,
+) => StorageDriver | undefined;
 
 /** Drivers by `spec.storages[].type`. */
 export const STORAGE_DRIVERS: Readonly<Record<string, OpenStorage>> = {

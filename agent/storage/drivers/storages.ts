@@ -40,7 +40,8 @@ export class Storages {
     if (storage === undefined || (storage.nodeNames !== undefined && !storage.nodeNames.includes(this.#options.node)))
       return undefined;
     const { host, drivers = STORAGE_DRIVERS, interruptReaders } = this.#options;
-    const driver = named(drivers, storage.type)?.(host, storage, this.#options.node);
+    const nodes = storage.nodeNames?.length ?? cluster?.status?.nodes?.total ?? 1;
+    const driver = named(drivers, storage.type)?.(host, storage, this.#options.node, nodes > 1);
     if (driver === undefined) return undefined;
     const watched = this.#listener ? withChanges(driver, this.#listener) : driver;
     return interruptReaders ? withRewind(watched, interruptReaders) : watched;

@@ -6,6 +6,7 @@ import { once } from "node:events";
 import type { GuestIdMapping } from "../../../crds/index.ts";
 import { QuorateError } from "../../../lib/errors.ts";
 import type { Host } from "../../host/index.ts";
+import { accountsOf, LIST_ACLS, needsTextAcls } from "./archive-acls.ts";
 import { COPY_TIMEOUT_MS, runOnFile } from "./disk-file.ts";
 
 export type IdMap = readonly GuestIdMapping[];
@@ -41,22 +42,32 @@ export async function unpack(host: Host, archive: string, folder: string, idMap 
   const compression = Object.entries(COMPRESSIONS).flatMap(([magic, flag]) => (head.startsWith(magic) ? flag : []));
   using namespace = await userNamespace(host, idMap);
   // Open the archive and the folder before entering the user namespace, whose root user can access neither path.
-  const inside = ["-c", 'exec "$@" <"$0"', archive, "nsenter", `--user=${namespace.path}`, `--wd=${folder}`];
-  const tar = (...args: string[]) =>
-    host.run("sh", [...inside, "tar", "--file=-", "--numeric-owner", ...compression, ...args], {
+  const reading = ["-c", 'exec "$@" <"$0"', archive];
+  const inside = ["nsenter", `--user=${namespace.path}`, `--wd=${folder}`];
+  const tar = (args: readonly string[], prefix: readonly string[] = []) =>
+    host.run("sh", [...reading, ...prefix, ...inside, "tar", "--file=-", "--numeric-owner", ...compression, ...args], {
       timeoutMs: COPY_TIMEOUT_MS,
       exitCodes: [0, 2],
       maxOutput: 2 ** 28,
     });
-  const { stdout: listing } = await tar("--list", "--verbose", "--acls");
-  // Extract with `--acls` only if the archive stores ACLs as text. That flag makes tar drop ACLs stored only as xattrs.
-  const hasTextAcls = /^\S{10}\+/m.test(listing);
-  const { selection, names } = contentOf(listing, root !== undefined);
-  const { stderr, exitCode } = await tar(...EXTRACT, ...(hasTextAcls ? ["--acls"] : []), ...selection);
+  const { stdout: listing } = await tar(["--list", ...LIST_ACLS]);
+  const { selection, names, members } = contentOf(listing, root !== undefined);
+  const read = async (path: string) => {
+    const member = members[names.indexOf(path)];
+    return member === undefined ? "" : (await tar(["--extract", "--to-stdout", "--", member])).stdout;
+  };
+  await using accounts = needsTextAcls(listing) ? await accountsOf(host, listing, read) : undefined;
+  const { stderr, exitCode } = await tar([...EXTRACT, ...(accounts ? ["--acls"] : []), ...selection], accounts?.prefix);
   const lines = stderr.split("\n").filter(Boolean);
   const faults = lines.filter((line) => !HARMLESS.test(line));
   if (faults.some((line) => /: (Disk quota exceeded|No space left on device)$|: Wrote only \d+ of/.test(line)))
     throw new QuorateError("ImageTooLarge", `image ${archive} does not fit; enlarge the volume, or free its storage`);
+  const unresolved = faults.find((line) => line.includes("acl_from_text"));
+  if (unresolved !== undefined)
+    throw new QuorateError(
+      "ImageRefused",
+      `image ${archive} has an ACL with a name that its own /etc/passwd and /etc/group lack (${unresolved.slice(0, 200)}); pack it with tar --numeric-owner --xattrs --xattrs-include='*', which stores the ids`,
+    );
   if (faults.length > 0 || (exitCode !== 0 && lines.length === 0))
     throw new QuorateError(
       "ImageRefused",
@@ -72,16 +83,17 @@ export async function unpack(host: Host, archive: string, folder: string, idMap 
 
 /**
  * Selects the members to extract. LXD and Incus images keep the root in `rootfs/`, beside their metadata.
- * @returns tar's selection arguments, and the selected paths
+ * @returns tar's selection arguments, the selected paths, and in the same order their names in the archive
  */
-function contentOf(listing: string, isRoot: boolean): { selection: string[]; names: string[] } {
+function contentOf(listing: string, isRoot: boolean): { selection: string[]; names: string[]; members: string[] } {
   const members = [...listing.matchAll(/^(?:\S+ +){5}(.*?)(?: -> .*| link to .*)?$/gm)].map(([, name = ""]) => name);
   const names = members.map((name) => name.replace(/^\.?\//, ""));
   const inside = members.find((name) => /^(\.\/)?rootfs\//.test(name));
-  if (!isRoot || inside === undefined || !names.includes("metadata.yaml")) return { selection: [], names };
+  if (!isRoot || inside === undefined || !names.includes("metadata.yaml")) return { selection: [], names, members };
   return {
     selection: inside.startsWith("./") ? ["--strip-components=2", "./rootfs"] : ["--strip-components=1", "rootfs"],
     names: names.flatMap((name) => (name.startsWith("rootfs/") ? name.slice("rootfs/".length) : [])),
+    members: members.filter((_, i) => names[i]?.startsWith("rootfs/")),
   };
 }
 

@@ -95,6 +95,11 @@ export class Inventory {
     return [...this.#observers.values()].map(({ report }) => report);
   }
 
+  /** The cause and remedy of a storage's failure, if its driver knows them. */
+  problemOf(storage: string): string | undefined {
+    return this.#observers.get(storage)?.problem;
+  }
+
   /** All entries of `DiskInventory.status.disks`. */
   get disks(): readonly DiskReport[] {
     return this.#disks;

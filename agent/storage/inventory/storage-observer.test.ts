@@ -32,6 +32,21 @@ test("after the first listing, only volumes that have changed are inspected", as
   assert.deepEqual(asked, [[100, 101], [101]]);
 });
 
+test("keeps the driver's remedy for as long as the storage fails", async () => {
+  let isMounted = false;
+  const { observer, read } = pool({
+    health: async (_, noteProblem) => {
+      if (!isMounted) noteProblem("mount it");
+      return isMounted ? "Available" : "Missing";
+    },
+  });
+  await read();
+  assert.equal(observer.problem, "mount it");
+  isMounted = true;
+  await read();
+  assert.equal(observer.problem, undefined);
+});
+
 test("a damaged volume or recovery point does not fail its pool", async () => {
   const stamp = { run: 3 };
   const { clock, observer, read } = pool({

@@ -21,6 +21,8 @@ export class StorageObserver {
   recoveryPointNames: readonly string[] = [];
   /** Free space at the last health check. */
   freeBytes: number | undefined;
+  /** The cause and remedy of a failure at the last health check, if the driver knows them. */
+  problem: string | undefined;
   readonly #name: string;
   readonly #clock: Clock;
   /** The vmids whose volumes must be reread from the storage. */
@@ -124,9 +126,15 @@ export class StorageObserver {
     const noteFree = (bytes: number) => {
       this.freeBytes = bytes;
     };
+    const noteProblem = (message: string) => {
+      problem = message;
+    };
+    let problem: string | undefined;
     try {
-      const state = checksHealth ? ((await driver.health?.(noteFree)) ?? "Available") : (this.#found ?? "Available");
-      if (checksHealth) this.#checkedAt = began;
+      const state = checksHealth
+        ? ((await driver.health?.(noteFree, noteProblem)) ?? "Available")
+        : (this.#found ?? "Available");
+      if (checksHealth) [this.#checkedAt, this.problem] = [began, problem];
       if (checksHealth && this.#answer?.state !== state) this.#answer = { state, time: rfc3339(this.#clock.wallMs()) };
       if (state === "Missing" || state === "Suspended") return this.#isFound(state, began);
       if (isListDue || stale === "All") {

@@ -34,7 +34,7 @@ chown -hR 100000:100000 root data; cd /; exec sleep infinity`;
 
 const allowed = {
   allowPrivileged: true,
-  hostFolders: [{ path: "/run/films" }, { path: "/run/link" }, { path: "/run/films/old" }],
+  hostFolders: [{ path: "/run/films" }, { path: "/run/link" }, { path: "/run/detour" }, { path: "/run/films/old" }],
 };
 const eth0 = { name: "eth0", bridge: "br0", address: "192.0.2.10/24", gateway: "192.0.2.1" };
 const ct = {
@@ -254,9 +254,13 @@ describe("a container of LXC", { skip }, () => {
     assert.match(await inside("cat /proc/self/uid_map"), /^0 +0 +4294967295$/);
   });
 
-  test("has no symbolic link followed, whether its own or the host's", async () => {
+  test("has none of its symbolic links followed, and of the host's only those that root alone controls", async () => {
     const folder = { name: "link", hostPath: "/run/link", mountPath: "/mnt" };
-    await assert.rejects(start({ hostFolders: [folder] }), /has a symbolic link/);
+    await sh("ln -s /run/cgroup /run/films/hop; ln -s films/hop /run/detour");
+    await assert.rejects(
+      start({ hostFolders: [{ ...folder, hostPath: "/run/detour" }] }),
+      /only root write to \/run\/films,/,
+    );
     await sh("mkdir /run/films/old");
     await assert.rejects(
       start({ hostFolders: [{ ...folder, hostPath: "/run/films/old" }] }),
@@ -264,10 +268,17 @@ describe("a container of LXC", { skip }, () => {
     );
     await sh("cd /run/private/pool/root; ln -s /run out; rm -rf root/.ssh; ln -s /run root/.ssh");
     await assert.rejects(start({ mountPaths: { data: "/out/data" } }), /cannot mount anything at \/out\/data/);
-    await start();
+    await start({ hostFolders: [folder] });
+    assert.equal(await inside("cat /mnt/one"), "film");
     const { fault } = await driver.reconcile(ct, {});
     assert.match(fault.message, /authorized_keys was not written \(\/root\/.ssh is a link/);
     await sh("test ! -e /run/data; test ! -e /run/authorized_keys");
+  });
+
+  test("does not get the bare mount point of a host folder", async (t) => {
+    await sh("echo 'nas:/ /run/films nfs nofail' >/run/fstab; mount --bind /run/fstab /etc/fstab");
+    t.after(() => sh("umount /etc/fstab"));
+    await assert.rejects(start(), /\/run\/films is not mounted/);
   });
 
   test("reads further configuration that only root can change", async () => {

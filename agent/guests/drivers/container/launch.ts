@@ -1,10 +1,11 @@
 import { type ClusterContainers, whyNotAllowed } from "../../../../crds/index.ts";
 import { QuorateError } from "../../../../lib/errors.ts";
 import { type Host, UntrustedTree } from "../../../host/index.ts";
+import { requireMounted } from "../../../storage/drivers/index.ts";
 import type { GuestKey, StartOptions } from "../driver.ts";
 import { requireBridge, unplug } from "../machine/index.ts";
 import { guestId, imageFile, invalid } from "../names.ts";
-import { changeableByOthers } from "../root-only.ts";
+import { changeableByOthers, foldersOnTheWayTo } from "../root-only.ts";
 import { HostUnits } from "../units.ts";
 import { checkContainer } from "./check.ts";
 import { renewIdentity } from "./identity.ts";
@@ -107,15 +108,12 @@ async function requireSource(host: Host, { name, spec }: Container, { source, pa
     (await host.run(command, args, { timeoutMs: TIMEOUT_MS, exitCodes: [0, 1] })).stdout.trim();
   const refuse = (why: string) => new QuorateError("StartFailed", `guest "${name}": ${why}`);
   if (!isVolume) {
-    if ((await ask("realpath", "-e", "--", `${source}/`)) !== source)
-      throw refuse(`${source} is not a folder on this node, or has a symbolic link in its path; make it on every node`);
+    if ((await ask("realpath", "-e", "--", `${source}/`)) === "")
+      throw refuse(`${source} is not a folder on this node; make it on every node`);
+    await requireMounted(host, { path: source, owner: `guest "${name}"`, reason: "StartFailed" });
     // Require that only root can write to the parents of a bind-mounted host folder. Another user could otherwise swap
     // the folder for a symlink, and expose any host path to the container at its next reboot.
-    const parents = source
-      .split("/")
-      .slice(1)
-      .map((_, i, names) => `/${names.slice(0, i).join("/")}`);
-    const open = await changeableByOthers(host, parents);
+    const open = await changeableByOthers(host, await foldersOnTheWayTo(host, source));
     if (open === undefined) return;
     throw refuse(
       `others than root can replace ${source}; let only root write to ${open}, or mount that folder instead`,

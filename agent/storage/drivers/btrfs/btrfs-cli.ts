@@ -1,15 +1,21 @@
-import { dirname, relative } from "node:path";
+import { basename, dirname, relative } from "node:path";
 import { classify, NO_SPACE, QuorateError, type Reason } from "../../../../lib/errors.ts";
 import {
+  clearLocks,
   FILE_SYSTEM_TYPES,
   fileSystemUse,
   type Host,
+  isLocked,
   outermostSubvolumes,
+  readLocks,
   readSubvolume,
   SUBVOLUME_INODE,
   type Subvolume,
+  setSubvolumeAccess,
 } from "../../../host/index.ts";
 import { DISK_FILE } from "../disk-file.ts";
+import { requireStillMounted } from "../mounted-folder.ts";
+import { TRIAL_AREA } from "../names.ts";
 
 /** Timeout of btrfs commands. It is long because a snapshot first flushes all writes to its subvolume. */
 const TIMEOUT_MS = 300_000;
@@ -23,13 +29,17 @@ export class BtrfsCli {
   }
 
   /**
-   * Checks that the path is on btrfs, so that an unmounted storage is not mistaken for an empty one.
+   * Checks that the path is on btrfs, and that its disk is mounted: the mount point may be on a btrfs too.
    * @returns the file system's size in bytes. @throws QuorateError StorageMissing
    */
   async requireFileSystem(path: string): Promise<number> {
     const use = await fileSystemUse(this.host, path).catch(() => undefined);
-    if (use?.type === FILE_SYSTEM_TYPES.btrfs) return use.bytes;
-    throw new QuorateError("StorageMissing", `${path} is not a folder in a btrfs on this host; create or mount it`);
+    if (use?.type !== FILE_SYSTEM_TYPES.btrfs)
+      throw new QuorateError("StorageMissing", `${path} is not a folder in a btrfs on this host; create or mount it`);
+    const folder = { path, owner: `the storage at ${path}`, reason: "StorageMissing" } as const;
+    // A trial has checked its storage, and its own folders need no record.
+    if (!path.includes(`/${TRIAL_AREA}/`)) await requireStillMounted(this.host, folder, use.identity);
+    return use.bytes;
   }
 
   async create(path: string): Promise<void> {
@@ -40,6 +50,8 @@ export class BtrfsCli {
   async snapshot(of: string, to: string, access: "ReadOnly" | "Writable" = "ReadOnly"): Promise<void> {
     await this.host.folders.make(dirname(to), 0o700);
     await this.#run("btrfs", "subvolume", "snapshot", ...(access === "ReadOnly" ? ["-r"] : []), of, to);
+    // A subvolume whose top a container has locked could not be renamed.
+    if (access === "Writable") await clearLocks(this.host, to, "Top");
   }
 
   /** Removes a subvolume, or a folder with all subvolumes in it. It is no error if nothing is there. */
@@ -50,8 +62,20 @@ export class BtrfsCli {
       if (subvolumes.length > 0) await this.#run("btrfs", "subvolume", "delete", ...subvolumes);
     };
     // Nested subvolumes are rare and slow to find, so search for them only if deleting the outer ones fails.
-    await remove("Outermost").catch(() => remove("All"));
+    await remove("Outermost").catch(async () => {
+      await this.#unlock(path);
+      await remove("All");
+    });
     await this.host.folders.remove(path);
+  }
+
+  /** Unlocks the subvolumes at or below the path. Even a read-only snapshot has the flags of its origin. */
+  async #unlock(path: string): Promise<void> {
+    for (const subvolume of await this.#subvolumesIn(path, "All")) {
+      if (!(await isLocked(this.host, subvolume))) continue;
+      await setSubvolumeAccess(this.host, subvolume, "Writable");
+      await clearLocks(this.host, subvolume, "Top");
+    }
   }
 
   /** Lists the subvolumes at or below the path, innermost first. */
@@ -113,6 +137,12 @@ export class BtrfsCli {
     if ((await this.show(snapshot)).receivedUuid !== undefined) return;
     await this.#run("btrfs", "send", "-p", snapshot, "-f", `${folder}/nothing`, snapshot);
     await this.#run("btrfs", "receive", "-f", `${folder}/nothing`, folder);
+    // Streams carry no file flags, so the other host may have changed a file that is immutable in this snapshot.
+    const base = `${folder}/${basename(snapshot)}`;
+    if ((await readLocks(this.host, base)).size === 0) return;
+    await setSubvolumeAccess(this.host, base, "Writable");
+    await clearLocks(this.host, base, "All");
+    await setSubvolumeAccess(this.host, base, "ReadOnly");
   }
 
   /** Disk usage of all files below the path. Shared blocks count once. */

@@ -95,12 +95,12 @@ export class BtrfsVolume {
    */
   async read(): Promise<VolumeRecord | undefined> {
     const { host } = this.#btrfs;
+    await this.#btrfs.requireFileSystem(this.#storage);
     const stored = await VOLUME.read(host, this.recordFile);
     const present = new Set(await host.folders.list(`${this.path}/versions`));
     if (stored !== undefined) return { ...stored, versions: stored.versions.filter(({ name }) => present.has(name)) };
     if (present.size > 0 || (await host.folders.isThere(this.live)))
       throw new QuorateError("StorageFailed", `${this.recordFile} is missing. ${REMEDY}`);
-    await this.#btrfs.requireFileSystem(this.#storage);
     return undefined;
   }
 

@@ -177,7 +177,11 @@ describe("btrfs", { skip }, () => {
     await using machine = await startBtrfsHost("here", "there");
     const { root } = await made({ ...on, host: machine.host, ...storagesOn(machine.host) }, 150);
     const refuse = (command: string) => assert.fail(`${command} was started`);
-    const { here, there } = storagesOn({ ...machine.host, run: refuse, spawn: refuse });
+    const host = { ...machine.host };
+    const { here, there } = storagesOn(host);
+    // The first check of a folder reads the mounts.
+    await Promise.all([here.health?.(), there.health?.()]);
+    Object.assign(host, { run: refuse, spawn: refuse });
     const found = await here.inspect((await here.list()).map(({ id }) => id));
     assert.deepEqual(
       [found[0]?.guest, await here.recoveryPoints?.list(), await here.health?.()],

@@ -7,7 +7,7 @@ import { DISK_FILE, ensureDiskFile, growDiskFile, isWritable, requireSize } from
 import type { ActiveVolume, FoundVolume, NewVolume, StorageDriver, TrialArea, VolumeState } from "../driver.ts";
 import type { FileSystem } from "../file-system.ts";
 import { requireGuest } from "../guest-mark.ts";
-import { localHealth } from "../health.ts";
+import { localHealth, unlessUnmounted } from "../health.ts";
 import { checkedPath, checkedUid, TRIAL_AREA, type VolumeId } from "../names.ts";
 import { BtrfsCli } from "./btrfs-cli.ts";
 import { BtrfsClones } from "./btrfs-clones.ts";
@@ -152,8 +152,9 @@ export class BtrfsStorage implements StorageDriver {
     await removeUnusedImages(this.#btrfs, this.#path);
   }
 
-  health(noteFree?: (bytes: number) => void): Promise<StorageState> {
-    return localHealth(this.#btrfs.host, this.#path, noteFree, FILE_SYSTEM_TYPES.btrfs);
+  async health(noteFree?: (bytes: number) => void, noteProblem?: (message: string) => void): Promise<StorageState> {
+    const state = await localHealth(this.#btrfs.host, this.#path, noteFree, FILE_SYSTEM_TYPES.btrfs);
+    return unlessUnmounted(state, () => this.#btrfs.requireFileSystem(this.#path), noteProblem);
   }
 
   space(): Promise<PoolSpace> {

@@ -8,7 +8,7 @@ export const GUEST_FILE = "guest.uid";
 
 /** The names of the folders in a storage that match a pattern of `find`. @throws QuorateError StorageMissing */
 export async function foldersIn(host: Host, path: string, pattern: string): Promise<string[]> {
-  const args = [path, "-mindepth", "1", "-maxdepth", "1", "-type", "d", "-name", pattern, "-printf", "%f\\n"];
+  const args = ["-H", path, "-mindepth", "1", "-maxdepth", "1", "-type", "d", "-name", pattern, "-printf", "%f\\n"];
   const { stdout } = await host.run("find", args, { timeoutMs: 30_000 }).catch((cause: unknown) => {
     throw new QuorateError("StorageMissing", `${path} cannot be listed on this host; create or mount it`, { cause });
   });

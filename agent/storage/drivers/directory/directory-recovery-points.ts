@@ -30,15 +30,18 @@ export class DirectoryRecoveryPoints implements RecoveryPointStorage {
   readonly #path: string;
   readonly #node: string;
   readonly #isShared: boolean;
+  readonly #requireRoot: () => Promise<void>;
 
-  constructor(host: Host, path: string, node: string, isShared: boolean) {
+  constructor(host: Host, path: string, node: string, isShared: boolean, requireRoot: () => Promise<void>) {
     this.#host = host;
     this.#path = path;
     this.#node = node;
     this.#isShared = isShared;
+    this.#requireRoot = requireRoot;
   }
 
   async list(): Promise<StoredRecoveryPoint[]> {
+    await this.#requireRoot();
     const names = await foldersIn(this.#host, this.#path, "kept-*");
     const recoveryPoints: StoredRecoveryPoint[] = [];
     for (const point of names.flatMap((name) => parseRecoveryPointName(name) ?? [])) {
@@ -67,6 +70,7 @@ export class DirectoryRecoveryPoints implements RecoveryPointStorage {
     const folder = `${this.#path}/${volumeName(id)}`;
     const run = (command: string, ...args: string[]) => this.#host.run(command, args, { timeoutMs: 30_000 });
     const isThere = async (name: string) => (await foldersIn(this.#host, this.#path, name)).length > 0;
+    await this.#requireRoot();
     if (!(await isThere(volumeName(id)))) return;
     let keptAt = wallMs;
     while (await isThere(recoveryPointName(id, keptAt))) keptAt += 1000;
@@ -94,6 +98,7 @@ export class DirectoryRecoveryPoints implements RecoveryPointStorage {
   async close(): Promise<void> {}
 
   async destroy(name: string): Promise<void> {
+    await this.#requireRoot();
     await removeFolder(this.#host, this.#of(name));
   }
 

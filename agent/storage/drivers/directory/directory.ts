@@ -5,7 +5,8 @@ import { type Host, suitsDirectIo } from "../../../host/index.ts";
 import { DISK_FILE, ensureDiskFile, fileSize, growDiskFile, isWritable } from "../disk-file.ts";
 import type { ActiveVolume, FoundVolume, NewVolume, StorageDriver, VolumeState } from "../driver.ts";
 import { otherGuest, requireGuest } from "../guest-mark.ts";
-import { folderHealth } from "../health.ts";
+import { folderHealth, unlessUnmounted } from "../health.ts";
+import { type Folder, requireStillMounted } from "../mounted-folder.ts";
 import { checkedPath, checkedUid, type VolumeId, volumeName, volumeOf } from "../names.ts";
 import { folderSpace } from "../space.ts";
 import { foldersIn, GUEST_FILE, guestIn, removeFolder } from "./directory-folders.ts";
@@ -27,17 +28,24 @@ export class DirectoryStorage implements StorageDriver {
   readonly recoveryPoints: DirectoryRecoveryPoints;
   readonly #host: Host;
   readonly #path: string;
+  readonly #share: Folder["share"];
 
   constructor(
     host: Host,
-    config: { readonly name: string; readonly path: string; readonly shared?: boolean },
+    config: {
+      readonly name: string;
+      readonly path: string;
+      readonly shared?: boolean;
+      readonly hasOtherNodes: boolean;
+    },
     node: string,
   ) {
     this.#host = host;
     this.name = config.name;
     this.shared = config.shared ?? false;
     this.#path = checkedPath(config.name, config.path);
-    this.recoveryPoints = new DirectoryRecoveryPoints(host, this.#path, node, this.shared);
+    this.#share = this.shared ? { hasOtherNodes: config.hasOtherNodes } : undefined;
+    this.recoveryPoints = new DirectoryRecoveryPoints(host, this.#path, node, this.shared, () => this.#requireRoot());
   }
 
   async ensureVolume(id: VolumeId, options: NewVolume): Promise<{ path: string }> {
@@ -89,8 +97,9 @@ export class DirectoryStorage implements StorageDriver {
     await removeFolder(this.#host, this.#directory(id));
   }
 
-  health(noteFree?: (bytes: number) => void): Promise<StorageState> {
-    return folderHealth(this.#host, this.#path, noteFree);
+  async health(noteFree?: (bytes: number) => void, noteProblem?: (message: string) => void): Promise<StorageState> {
+    const state = await folderHealth(this.#host, this.#path, noteFree);
+    return unlessUnmounted(state, () => this.#requireRoot(), noteProblem);
   }
 
   async space(): Promise<PoolSpace> {
@@ -151,19 +160,17 @@ export class DirectoryStorage implements StorageDriver {
     return `echo ${guest ?? "<uid>"} > ${this.#directory(id)}/${GUEST_FILE}`;
   }
 
-  /** Throws if the storage's folder is missing. Creating it would make an unmounted share look like an empty one. */
+  /** Throws if the storage's folder is missing, or is only the mount point of its disk or share. */
   async #requireRoot(): Promise<void> {
-    try {
-      await this.#host.run("find", [this.#path, "-maxdepth", "0", "-type", "d"], { timeoutMs: TIMEOUT_MS });
-    } catch (error) {
-      throw new QuorateError(
-        "StorageMissing",
-        `storage "${this.name}": ${this.#path} is not on this host; create or mount it`,
-        {
-          cause: error,
-        },
-      );
-    }
+    const [path, owner] = [this.#path, `storage "${this.name}"`];
+    const { stdout: identity } = await this.#host
+      .run("stat", ["-c", "%d:%i:%Z", "--", `${path}/`], { timeoutMs: TIMEOUT_MS })
+      .catch((cause: unknown) => {
+        throw new QuorateError("StorageMissing", `${owner}: ${path} is not on this host; create or mount it`, {
+          cause,
+        });
+      });
+    await requireStillMounted(this.#host, { path, owner, reason: "StorageMissing", share: this.#share }, identity);
   }
 
   #directory(id: VolumeId): string {

@@ -1,6 +1,6 @@
 /**
- * The Directory storage driver: disks as files in a folder, which hosts may share. It never creates that folder, so an
- * unmounted share is not mistaken for an empty storage.
+ * The Directory storage driver: disks as files in a folder, which hosts may share. It never creates that folder, and
+ * does not mistake the mount point of an unmounted share for an empty storage.
  */
 import type { ClusterStorage } from "../../../../crds/index.ts";
 import type { Host } from "../../../host/index.ts";
@@ -11,6 +11,7 @@ export function openDirectory(
   host: Host,
   { name, path, shared }: ClusterStorage,
   node: string,
+  hasOtherNodes = false,
 ): StorageDriver | undefined {
-  return path === undefined ? undefined : new DirectoryStorage(host, { name, path, shared }, node);
+  return path === undefined ? undefined : new DirectoryStorage(host, { name, path, shared, hasOtherNodes }, node);
 }

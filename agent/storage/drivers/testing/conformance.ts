@@ -161,7 +161,7 @@ const ids = (snapshots: readonly Snapshot[]) => snapshots.map(({ id }) => id);
 export async function carry(
   on: StoragesUnderTest,
   volume: GuestVolume,
-  step: SendStep & { to: { stamp?: Stamp | undefined } },
+  step: SendStep & { to: { stamp?: Stamp | undefined }; isFileSystem?: true },
   cutAt = Number.POSITIVE_INFINITY,
 ) {
   const { command, args } = replicationOf(on.here).send(volume, step);
@@ -169,6 +169,7 @@ export async function carry(
   const stream = (await buffer(sender.stdout ?? assert.fail())).subarray(0, cutAt);
   const receiving = await replicationOf(on.there).receive(volume, {
     to: step.to.id,
+    ...(step.isFileSystem && { isFileSystem: true }),
     ...(step.from === undefined ? {} : { from: step.from.id }),
   });
   try {

@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { retryWhile } from "../../../../lib/testing/retry.ts";
 import { type Host, podHost } from "../../../host/index.ts";
+import { PATHS } from "../../../runtime/index.ts";
 
 /** A test host with a private, empty storage, mounted at /run/pool/guests. */
 export interface StorageHost extends AsyncDisposable {
@@ -128,7 +129,7 @@ export async function startBtrfsNode(bytes: number): Promise<StorageHost> {
 
 /** A process in a mount namespace with a /run of its own, in which the script has run. */
 async function holdMounts(script: string): Promise<ChildProcess & { pid: number }> {
-  const line = `mount -t tmpfs tmpfs /run; ${script}; exec sleep infinity`;
+  const line = `mount -t tmpfs tmpfs /run; mount -m -t tmpfs tmpfs ${PATHS.storageFolders}; ${script}; exec sleep infinity`;
   const holder = startDying("unshare", ["--mount", "--propagation", "private", "sh", "-ec", line]);
   const { pid } = holder;
   if (pid === undefined) throw new Error("unshare could not be started");

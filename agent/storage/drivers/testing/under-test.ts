@@ -46,9 +46,10 @@ export function hostAt(reach: StorageHost["reach"]): Host {
   if (typeof reach === "number") return podHost(reach);
   const [here, timeoutMs] = [localHost(), 60_000];
   const line = (...words: string[]) => [...reach, "exec", ...words.map((word) => `'${word.replaceAll("'", "'\\''")}'`)];
-  const commands: Pick<Host, "run" | "spawn" | "readFile" | "writeFileAtomic" | "removeFile"> & {
+  const commands: Pick<Host, "isRemote" | "run" | "spawn" | "readFile" | "writeFileAtomic" | "removeFile"> & {
     folders: Partial<Host["folders"]>;
   } = {
+    isRemote: true,
     run: (command, args, options) => here.run("ssh", line(command, ...args), options),
     spawn: (command, args, options) => here.spawn("ssh", line(command, ...args), options),
     readFile: async (path) => {
@@ -66,6 +67,7 @@ export function hostAt(reach: StorageHost["reach"]): Host {
         (await commands.run("test", ["-e", path], { timeoutMs, exitCodes: [0, 1] })).exitCode === 0,
       list: async (path) =>
         (await commands.run("ls", ["-A", path], { timeoutMs, exitCodes: [0, 2] })).stdout.split("\n").filter(Boolean),
+      remove: async (path) => void (await commands.run("rm", ["-rf", path], { timeoutMs })),
       make: async (path, mode) =>
         void (await commands.run("mkdir", ["-p", "-m", mode.toString(8), path], { timeoutMs })),
     },

@@ -538,7 +538,8 @@ spec:
                         default: false
                         description: >-
                           Every node sees the same content there (NFS and the like), so guests move without their data. Default false. Type Directory
-                          only. It is not verified: a path that is not really shared loses data on failover.
+                          only. A node on which the share is not mounted does not use it. If nodes mount different shares there, a failover loses
+                          data.
                       nodeNames:
                         type: array
                         minItems: 1
@@ -593,7 +594,7 @@ spec:
                           path:
                             type: string
                             maxLength: 160
-                            description: Absolute path on the nodes, without symbolic links.
+                            description: Absolute path on the nodes. Only root may be able to change its parents, and those of any symbolic link in it.
                             x-kubernetes-validations:
                               - rule: self.matches('^(/[.]?[a-zA-Z0-9_][a-zA-Z0-9_.@+-]*)+$')
                                 message: >-
