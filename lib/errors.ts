@@ -53,6 +53,7 @@ const REASONS = {
     "KeyDiffers",
     "KeyMissing",
     "KubeconfigInvalid",
+    "InputInterrupted",
     "KubectlFailed",
     "LabExists",
     "LabNotUp",

@@ -294,6 +294,21 @@ describe("consoles through the API server", { skip }, () => {
     await logs.untilPrinted("stdout", /x07\npower down\nboots\n$/);
   });
 
+  it("fails instead of sending piped input that follows a possible gap", async () => {
+    await noSessions();
+    using serial = startPlugin(carla, "console", "web1");
+    await serial.untilPrinted("stderr", /connected to web1/);
+    // The guest receives half a line, and the connection breaks before it answers.
+    await until("the guest's connection", () => [...sockets].some((socket) => !socket.destroyed));
+    for (const socket of sockets) socket.removeAllListeners("data").on("data", () => socket.destroy());
+    serial.stdin.write("rm -r /");
+    await serial.untilPrinted("stderr", /disconnected/);
+    serial.stdin.write("x\n");
+    const { exitCode, stderr } = await serial.ended;
+    assert.equal(exitCode, 1);
+    assert.match(stderr, /the rest is not sent/);
+  });
+
   it("exits when its piped input ends after the guest has stopped", async () => {
     await noSessions();
     using serial = startPlugin(carla, "console", "web1");

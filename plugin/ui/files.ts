@@ -25,7 +25,9 @@ const LIBRARIES = {
 export function pageFiles(): Record<string, string> {
   const files: Record<string, string> = { "licenses.txt": "The page contains these libraries, unmodified.\n" };
   const plugin = join(import.meta.dirname, "..");
-  for (const path of globSync(["ui/page/*.{ts,css,html,svg}", "shared/age.ts"], { cwd: plugin }).sort()) {
+  for (const path of globSync(["ui/page/*.{ts,css,html,svg}", "shared/{age,console-input}.ts"], {
+    cwd: plugin,
+  }).sort()) {
     const text = readFileSync(join(plugin, path), "utf8");
     if (!/\.(d|test)\.ts$/.test(path)) files[path] = path.endsWith(".ts") ? stripTypeScriptTypes(text) : text;
   }

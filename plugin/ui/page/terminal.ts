@@ -1,5 +1,6 @@
 import { FitAddon } from "@xterm/addon-fit";
 import { Terminal } from "@xterm/xterm";
+import { ConsoleInput, INPUT_BLOCKED } from "../../shared/console-input.ts";
 import type { Viewer } from "./viewer.ts";
 
 /** Output beyond this backlog is dropped, because xterm.js throws when its write buffer overflows. */
@@ -30,9 +31,13 @@ export function viewerIn(box: HTMLElement): Viewer {
   terminal.loadAddon(fit);
   terminal.open(box);
   resizes.observe(box);
-  terminal.onData(
-    (keys) => replays === 0 && current?.readyState === WebSocket.OPEN && current.send(encoder.encode(keys)),
-  );
+  const input = new ConsoleInput(() => performance.now());
+  const showIfBlocked = () => input.isBlocked && terminal.write(`\r\n\x1b[7m[${INPUT_BLOCKED}]\x1b[27m\r\n`);
+  terminal.onData((keys) => {
+    const isConnected = replays === 0 && current?.readyState === WebSocket.OPEN;
+    if (input.admits(keys, isConnected)) current?.send(encoder.encode(keys));
+    else if (isConnected && keys.includes("\r")) showIfBlocked();
+  });
   terminal.focus();
   return {
     attach(socket, node, replayed) {
@@ -42,8 +47,13 @@ export function viewerIn(box: HTMLElement): Viewer {
       if (node !== lastNode && lastNode !== undefined) terminal.write(`\r\n\x1b[2m── ${node} ──\x1b[22m\r\n`);
       lastNode = node;
       replays++;
-      terminal.write(replayed, () => replays--);
+      terminal.write(replayed, () => {
+        replays--;
+        showIfBlocked();
+      });
+      socket.addEventListener("close", () => input.disconnected());
       socket.onmessage = ({ data }: MessageEvent<unknown>) => {
+        input.received();
         if (!(data instanceof ArrayBuffer) || unwritten > MAX_UNWRITTEN_BYTES) return;
         unwritten += data.byteLength;
         terminal.write(new Uint8Array(data), () => {
