@@ -198,7 +198,7 @@ describe("agents", { skip }, () => {
     assert.equal(await write([], "guest/web2", { status: { nodeName: "n2" } }), undefined);
   });
 
-  it("are not needed to warn of a volume that takes the place of another: it begins empty", async () => {
+  it("warn of a volume that is removed or replaced, and refuse a rename while the guest runs", async () => {
     const volume = (name: string) => ({ name, storageName: "tank", size: "1Gi" });
     const warned = async (...names: string[]) => {
       const patch = JSON.stringify({ spec: { volumes: names.map(volume) } });
@@ -215,6 +215,10 @@ describe("agents", { skip }, () => {
       /volume "system" is new and gets an empty disk at the next start\. The disk of "root" stays, and the guest has it no more/,
     );
     for (const names of [["root", "data"], ["unused"], ["old"]]) assert.equal(await warned(...names), "", names.join());
+    assert.equal(await write([], "guest/web1", { status: { state: "Running" } }), undefined);
+    assert.match(await warned("unused"), /Warning: .* the running guest loses volume "root"/);
+    assert.equal(await warned("root", "data"), "");
+    await assert.rejects(warned("system", "unused"), /cannot be renamed: .* "root", and get an empty one as "system"/);
   });
 
   it("could not make sockets for guests of very long names", async () => {
