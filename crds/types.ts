@@ -2560,6 +2560,10 @@ export interface OverrideVolume {
    */
   bus?: DiskBus;
   /**
+   * As spec.volumes[].readOnly. Default: the template's.
+   */
+  readOnly?: boolean;
+  /**
    * As spec.volumes[].mountPath. Default: the template's.
    */
   mountPath?: string;
@@ -3220,6 +3224,10 @@ export interface GuestVolume {
    * VirtIO. A change takes effect at the next start.
    */
   bus?: DiskBus;
+  /**
+   * A machine cannot write to the disk. Not for the bus SATA. Default false. A change takes effect at the next start.
+   */
+  readOnly?: boolean;
   /**
    * Where a container sees the volume. Default: it is the container's root.
    */
@@ -4620,6 +4628,10 @@ export interface TemplateVolume {
    * VirtIO. A change takes effect at the next start.
    */
   bus?: DiskBus;
+  /**
+   * A machine cannot write to the disk. Not for the bus SATA. Default false. A change takes effect at the next start.
+   */
+  readOnly?: boolean;
   /**
    * Where a container sees the volume. Default: it is the container's root.
    */

@@ -28,7 +28,7 @@ const PORTABLE = {
     ...["runStrategy", "onBoot", "startOrder", "startDelaySeconds", "stopTimeoutSeconds"],
     ...["readinessProbe", "resources", "service"],
   ],
-  volume: ["name", "storageName", "size", "bootOrder", "bus", "mountPath", "replicate", "ifMissing"],
+  volume: ["name", "storageName", "size", "bootOrder", "bus", "mountPath", "replicate", "ifMissing", "readOnly"],
   machine: [
     ...["driver", "kernel", "initrd", "commandLine", "networks", "firmware", "secureBoot", "tpm", "stateGeneration"],
     ...["operatingSystem", "cpuModel", "machineType", "uuid", "freezeTimeoutSeconds", "agent", "xml", "hotPlug"],

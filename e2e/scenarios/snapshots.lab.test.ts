@@ -88,7 +88,7 @@ describe("snapshots of a guest on ZFS and btrfs", { skip: whyNoLab() ?? false },
       await boot("web3");
     }
     const disk = "/dev/$(grep -l restored-root /sys/block/*/serial | cut -d/ -f4)";
-    const read = `mkdir -p /tmp/old; mount -t ext4 -o ro ${disk} /tmp/old && cat /tmp/old/data/note /data/note`;
+    const read = `mkdir -p /tmp/old; mount -t ext4 -o ro,noload ${disk} /tmp/old && cat /tmp/old/data/note /data/note`;
     await until("the file", async () => /first\s+second/.test(await typeInto(scene(), "web3", read)));
     await stop(installed, "web3");
     await plugin("remove", "web3", "--confirm", "web3");

@@ -25,7 +25,7 @@ export interface AttachFlags extends WaitFlags, VolumeFlags {
 const HOT_PLUG_MS = 15_000;
 const NEXT_START = "it gets the volume at its next start";
 const DUPLICATE_IDS =
-  "The copy has the UUIDs and labels of its original, so a machine that boots with both may mount the wrong one";
+  "The copy is read-only: mount ext4 with -o ro,noload. It has the UUIDs and labels of its original, so remove it soon: a boot that picks it cannot write";
 
 /** Restores a volume as an additional volume of the guest named by `--attach-to`. Returns the message for the user. */
 export async function attach(at: Connection, offer: SourceVolume, flags: AttachFlags): Promise<string> {
@@ -40,7 +40,7 @@ export async function attach(at: Connection, offer: SourceVolume, flags: AttachF
     const volume = newVolume(guest, cluster.spec.storages ?? [], offer, flags);
     return [{ volumes: [...(guest.spec.volumes ?? []), volume] }, [guest, volume] as const];
   });
-  const warning = before.spec.machine === undefined ? "" : `\n${DUPLICATE_IDS}`;
+  const warning = volume.readOnly ? `\n${DUPLICATE_IDS}` : "";
   const notes = `${warning}\nTo remove the volume: ${removal(before, volume, namespace)}`;
   const restart = whyRestart(before, volume);
   const subject = `${name}: volume "${volume.name}"`;

@@ -4,11 +4,11 @@ import { whyRestart } from "./attach.ts";
 import { attachPoint } from "./sources.ts";
 
 /** @returns the volume that the Guest gets */
-async function attached(node, flags = {}) {
-  const root = { name: "root", storageName: "tank", size: "8Gi" };
+async function attached(node, flags = {}, machine = {}, bus?: string) {
+  const root = { name: "root", storageName: "tank", size: "8Gi", bus };
   const objects = {
     RecoveryPoint: { spec: { location: { node } }, status: { guestName: "web", volumeName: "root" } },
-    Guest: { metadata: { name: "web" }, spec: { machine: {}, volumes: [root] }, status: { nodeName: "n1" } },
+    Guest: { metadata: { name: "web" }, spec: { machine, volumes: [root] }, status: { nodeName: "n1" } },
   };
   const cluster = { metadata: { name: "lab" }, spec: { storages: [{ name: "tank", type: "ZFS" }] } };
   let volumes = [];
@@ -28,6 +28,16 @@ test("a recovery point is attached as a further volume, to a guest on its node",
   assert.deepEqual([name, size, source], ["restored-root", "8Gi", { recoveryPointName: "kept" }]);
   await assert.rejects(attached("n2"), /n2/);
   await assert.rejects(attached("n1", { volume: "data" }), /has no volume "data"/);
+});
+
+test("the copy is read-only, except for Windows, which keeps it offline", async () => {
+  const settings = async (machine, first?) => {
+    const { bus, readOnly } = await attached("n1", {}, machine, first);
+    return [bus, readOnly];
+  };
+  assert.deepEqual(await settings({}, "SCSI"), ["SCSI", true]);
+  assert.deepEqual(await settings({}, "SATA"), [undefined, true]);
+  assert.deepEqual(await settings({ operatingSystem: "Windows" }, "SATA"), ["SATA", undefined]);
 });
 
 test("a running machine needs a restart without hotPlug, and for a SATA disk", () => {

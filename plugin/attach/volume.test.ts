@@ -24,7 +24,7 @@ function volumeOf(spec: object, flags = {}, offer = {}, status = {}) {
 describe("an attached volume", () => {
   it("has a name that the guest never had, and the bus of its first disk or a mount path", () => {
     const common = { ...root, name: "restored-root-2", source };
-    assert.deepEqual(volumeOf(machine), { ...common, bus: "SCSI" });
+    assert.deepEqual(volumeOf(machine), { ...common, bus: "SCSI", readOnly: true });
     assert.deepEqual(volumeOf(container), { ...common, mountPath: "/mnt/restored-root-2" });
   });
 

@@ -69,11 +69,21 @@ export function newVolume(
       "StorageMissing",
       `${node} has no storage "${storageName}" that ${subject} can use; choose one with --storage: ${usable.join(", ")}`,
     );
-  // Put a machine's new disk on the bus of its first disk, for which the guest OS has a driver.
-  const place = container === undefined ? first?.bus && { bus: first.bus } : { mountPath };
+  const place = container === undefined ? diskSettings(guest.spec) : { mountPath };
   const replicate = volumes.some((each) => each.replicate);
   // If the size is unknown, 1Mi is a placeholder until `awaitFill` sets the size that the agent reports.
   return { name, storageName, size: sizeOf(offer) ?? "1Mi", replicate, source: offer.source, ...place };
+}
+
+/**
+ * The copy has the UUIDs and labels of its original, so it is read-only, lest a machine boot from it and write there.
+ * Windows instead keeps such a disk offline, and must write to it to set it online.
+ */
+function diskSettings({ machine, volumes }: GuestSpec): Pick<GuestVolume, "bus" | "readOnly"> {
+  // The guest has a driver for the bus of its first disk, but a SATA disk cannot be read-only.
+  const bus = volumes?.[0]?.bus;
+  if (machine?.operatingSystem === "Windows") return { ...(bus && { bus }) };
+  return { ...(bus === "SCSI" && { bus }), readOnly: true };
 }
 
 function requireKind({ metadata, spec }: Guest, offer: SourceVolume): void {

@@ -30,7 +30,7 @@ export function guestDefinition(guest: Guest, namespace: string): GuestDefinitio
   // `isNewSystem` gives a container a new machine id and SSH host keys. An imported container must keep its own.
   const root = { needsInit: container?.config === undefined, isNewSystem: guest.spec.source === undefined };
   const volumes = volumesOf(guest).map(
-    ({ name: volume, storageName: storage, size, bootOrder, bus, image, mountPath, limits }) => ({
+    ({ name: volume, storageName: storage, size, bootOrder, bus, image, mountPath, limits, readOnly }) => ({
       vmid,
       volume,
       storage,
@@ -39,6 +39,7 @@ export function guestDefinition(guest: Guest, namespace: string): GuestDefinitio
       ...(bus === undefined ? {} : { bus }),
       ...(image === undefined ? {} : { image }),
       ...(limits && { limits }),
+      ...(readOnly && { readOnly }),
       ...(container && { fileSystem: { idMap: idMapOf(container), ...(mountPath === undefined && { root }) } }),
       ...(Object.values(stateVolumes(machine)).includes(volume) ? { isState: true as const } : mayClone),
     }),

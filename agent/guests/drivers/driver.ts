@@ -12,7 +12,9 @@ export interface GuestProcess extends GuestKey {
   readonly unit: string;
 }
 
-export interface VolumeDefinition extends VolumeRef, Pick<GuestVolume, "bootOrder" | "bus" | "image" | "limits"> {
+export interface VolumeDefinition
+  extends VolumeRef,
+    Pick<GuestVolume, "bootOrder" | "bus" | "image" | "limits" | "readOnly"> {
   readonly sizeBytes: number;
   /** Set if the volume holds UEFI variables or TPM state. It is not a guest disk, and is sized to fit that state. */
   readonly isState?: true;

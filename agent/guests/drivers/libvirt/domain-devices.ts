@@ -134,7 +134,7 @@ function freeTarget(devices: Tag, { volumes }: DomainGuest, bus: string): string
   return free;
 }
 
-function fillVolume(disk: Tag, { volume }: VolumeDefinition, disks: readonly Disk[]): void {
+function fillVolume(disk: Tag, { volume, readOnly }: VolumeDefinition, disks: readonly Disk[]): void {
   const active = disks.find((each) => each.volume === volume);
   if (active === undefined) throw invalid(`volume "${volume}" has nothing on the host`);
   const { direct } = active;
@@ -145,6 +145,7 @@ function fillVolume(disk: Tag, { volume }: VolumeDefinition, disks: readonly Dis
   const { attributes } = disk.ensure("driver");
   Object.assign(attributes, { discard: "unmap", ...attributes, ...how, ...(!direct && { io: "threads" }) });
   setSource(disk, active);
+  if (readOnly) disk.ensure("readonly");
   disk.set("alias", { name: `ua-volume-${volume}` });
 }
 

@@ -31,6 +31,17 @@ test("a volume takes the place of a disk, which keeps its tuning but never ignor
   assert.deepEqual(volume.one("source").attributes, { dev: "/dev/zvol/tank/vm-100-vda" });
 });
 
+test("only a read-only volume is a read-only disk", () => {
+  const xmlWith = (readOnly: boolean) => {
+    const volumes = [{ name: "vda", storageName: "tank", size: "1Gi", readOnly }];
+    return String(filled("", guestWith({}, { volumes })).domain);
+  };
+  assert.deepEqual(
+    [true, false].map((readOnly) => /<readonly/.test(xmlWith(readOnly))),
+    [true, false],
+  );
+});
+
 test("disks and controllers lose their I/O threads on a QEMU that drops their interrupts", () => {
   const disk = "<disk><driver><iothreads><iothread id='1'/></iothreads></driver><target dev='vda'/></disk>";
   assert.doesNotMatch(String(filled(`${disk}<controller><driver iothread='1'/></controller>`).domain), /iothread/);

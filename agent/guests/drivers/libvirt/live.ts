@@ -63,6 +63,8 @@ export async function describeDomain(host: Host, qmp: MigrationMonitor, key: Gue
   if (record?.guest.spec.started === undefined) throw refusal("Quorate has not started the domain");
   const { guest, hostDevices, cpuModel } = record;
   if (hostDevices.length > 0) throw refusal(`it has ${hostDevices.join(", ")} of its host`);
+  const readOnly = guest.volumes.find((each) => each.readOnly);
+  if (readOnly !== undefined) throw refusal(`its volume "${readOnly.volume}" is read-only`);
   const { losesPages, machineType, ...facts } = await processFacts(qmp);
   if (losesPages) throw refusal("this QEMU would lose pages of an emulated machine with this layout of memory");
   const nodes = nodesOf(guest, await qmp.run<Block[]>("query-block"));

@@ -18,6 +18,14 @@ export function diskNode(name: string, file: object | string): Record<string, un
   return { driver: "raw", "node-name": name, discard: "unmap", "detect-zeroes": "unmap", file };
 }
 
+/**
+ * The name of the block node through which a machine sees a read-only disk. The disk's own node below it stays
+ * writable, because a live migration's target receives the data there.
+ */
+export function viewOf(node: string): string {
+  return `view-${node}`;
+}
+
 /** Maps the name of each QEMU block node to the name of its `file` child. */
 export async function filesBelow(qmp: MigrationMonitor): Promise<Map<string | undefined, string | undefined>> {
   type Statistics = { "node-name"?: string; parent?: Statistics };

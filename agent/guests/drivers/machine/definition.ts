@@ -56,7 +56,12 @@ function fieldsOf(guest: Machine, hardware: GuestHardware | undefined): Fields {
     ...machine
   } = guest.spec;
   const { cpuModel = hardware?.cpuModel, machineType = hardware?.machineType } = machine;
-  const volumes = diskVolumes(guest).map(({ volume, bus, bootOrder }) => ({ volume, bus, bootOrder }));
+  const volumes = diskVolumes(guest).map(({ volume, bus, bootOrder, readOnly }) => ({
+    volume,
+    bus,
+    bootOrder,
+    readOnly,
+  }));
   // Treat `networks: []` like an omitted field, so that the difference does not require a restart.
   if (machine.networks?.length === 0) delete machine.networks;
   const fields = {

@@ -4,7 +4,7 @@
  */
 export { usable } from "./addresses.ts";
 export { pollUntil } from "./answer-within.ts";
-export { diskNode, fileNode } from "./block-nodes.ts";
+export { diskNode, fileNode, viewOf } from "./block-nodes.ts";
 export { type CdChange, changedCds, findCds, withCd } from "./cds.ts";
 export { HostConfinement } from "./confinement.ts";
 export { checkDefinition, paddedMemory, pendingChanges } from "./definition.ts";

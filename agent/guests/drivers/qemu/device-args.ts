@@ -2,7 +2,16 @@
 import type { GuestDevice, GuestHardware, MachineAccelerator } from "../../../../crds/index.ts";
 import type { Disk, Media } from "../driver.ts";
 import type { Tap } from "../machine/index.ts";
-import { AGENT_SOCKET, bootVolumes, diskNode, fileNode, type Machine, nodeName, serialOf } from "../machine/index.ts";
+import {
+  AGENT_SOCKET,
+  bootVolumes,
+  diskNode,
+  fileNode,
+  type Machine,
+  nodeName,
+  serialOf,
+  viewOf,
+} from "../machine/index.ts";
 import { invalid } from "../names.ts";
 import { SATA_PORTS } from "./hardware.ts";
 
@@ -94,17 +103,19 @@ export function cardOf(
 
 type DiskBackends = Pick<Backends, "accelerator" | "hardware" | "ioUring" | "ioThreads">;
 
-/** QEMU's `-blockdev` options (`node`) and `-device` options (`settings`) for a volume. */
+/** QEMU's `-blockdev` options (`node`, then `view`) and `-device` options (`settings`) for a volume. */
 export function diskOf(
   device: GuestDevice,
   disk: Disk,
   backends: DiskBackends,
-): { node: Record<string, unknown>; settings: object } {
-  const [drive, file] = [nodeName(device), fileNode(disk, backends.ioUring)];
-  const node = diskNode(drive, file);
+  readOnly = false,
+): { node: Record<string, unknown>; view?: Record<string, unknown>; settings: object } {
+  const node = diskNode(nodeName(device), fileNode(disk, backends.ioUring));
+  const drive = readOnly ? viewOf(nodeName(device)) : nodeName(device);
+  const view = { driver: "raw", "node-name": drive, "read-only": true, file: nodeName(device) };
   // With `werror: stop`, a full pool pauses the machine instead of causing I/O errors in the guest's file system.
   const common = { drive, serial: serialOf(device), "write-cache": "on", werror: "stop" };
-  return { node, settings: { ...diskModel(device, backends), ...common } };
+  return { node, ...(readOnly && { view }), settings: { ...diskModel(device, backends), ...common } };
 }
 
 function describe(guest: Machine, device: GuestDevice, backends: Backends): { before?: string[]; settings: object } {
@@ -115,8 +126,10 @@ function describe(guest: Machine, device: GuestDevice, backends: Backends): { be
     return value;
   };
   if (kind === "volume") {
-    const { node, settings } = diskOf(device, required(backends.disks.find(({ volume }) => volume === name)), backends);
-    return { before: json("-blockdev", node), settings };
+    const disk = required(backends.disks.find(({ volume }) => volume === name));
+    const { readOnly } = guest.volumes.find(({ volume }) => volume === name) ?? {};
+    const { node, view, settings } = diskOf(device, disk, backends, readOnly);
+    return { before: [...json("-blockdev", node), ...(view ? json("-blockdev", view) : [])], settings };
   }
   if (kind === "cd") {
     const image = backends.media.cds?.[name];

@@ -5,7 +5,7 @@
 import type { GuestDevice } from "../../../../crds/index.ts";
 import { classify } from "../../../../lib/errors.ts";
 import type { Disk, VolumeChanges, VolumeDefinition } from "../driver.ts";
-import { bootVolumes, diskVolumes, type Machine, nodeName, presentNodes } from "../machine/index.ts";
+import { bootVolumes, diskVolumes, type Machine, nodeName, presentNodes, viewOf } from "../machine/index.ts";
 import { invalid } from "../names.ts";
 import { addressOf, diskOf, idOf } from "./device-args.ts";
 import { withHotDevices } from "./hardware.ts";
@@ -47,12 +47,15 @@ export async function attachDisk(machine: Running, guest: Machine, disk: Disk): 
   const [device, { hardware }] = [deviceOf(next, disk.volume), next.spec];
   if (device === undefined || hardware === undefined) throw invalid("it is not on record");
   const backends = { ...(await machine.process()), hardware };
-  const describe = (path: string) => diskOf(device, { ...disk, path }, backends);
+  const { readOnly } = next.volumes.find(({ volume }) => volume === disk.volume) ?? {};
+  const describe = (path: string) => diskOf(device, { ...disk, path }, backends, readOnly);
+  const { view, settings } = describe(disk.path);
   await machine.save(next);
   try {
-    await unlessRefused(qmp("blockdev-del", { "node-name": nodeName(device) }));
+    await closeNodes(machine, device);
     await machine.addNode(disk, (path) => describe(path).node);
-    await qmp("device_add", { ...describe(disk.path).settings, id: idOf(device), ...addressOf(device) });
+    if (view !== undefined) await qmp("blockdev-add", view);
+    await qmp("device_add", { ...settings, id: idOf(device), ...addressOf(device) });
   } catch (error) {
     // Clean up after the failed hot-plug, unless it timed out: QEMU may then have added the disk after all.
     if (classify(error).reason !== "NoAnswer") await dropDisk(machine, device, disk.volume);
@@ -74,10 +77,15 @@ export async function detachDisk(machine: Running, volume: string): Promise<bool
 /** Closes an unplugged disk in QEMU, and removes it from the saved definition. False while QEMU still uses it. */
 async function dropDisk(machine: Running, device: GuestDevice, volume: string): Promise<boolean> {
   const { qmp, record } = machine;
-  await unlessRefused(qmp("blockdev-del", { "node-name": nodeName(device) }));
+  await closeNodes(machine, device);
   if ((await presentNodes(qmp, { definition: record })).has(device.name)) return false;
   await machine.save(withHotDevices({ ...record, volumes: record.volumes.filter((each) => each.volume !== volume) }));
   return true;
+}
+
+async function closeNodes({ qmp }: Running, device: GuestDevice): Promise<void> {
+  for (const name of [viewOf(nodeName(device)), nodeName(device)])
+    await unlessRefused(qmp("blockdev-del", { "node-name": name }));
 }
 
 /** Adds a volume to a running machine's definition in spec order, but never first, which is the default boot disk. */

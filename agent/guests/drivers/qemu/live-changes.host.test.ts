@@ -226,7 +226,11 @@ describe("a running machine", { skip }, () => {
   });
 
   test("switches its disks to other files with every write, and still migrates live", async () => {
-    const volumes = [disk("root", { limits: { writeIops: 5000 } }), disk("data", { bus: "SCSI" })];
+    const volumes = [
+      disk("root", { limits: { writeIops: 5000 } }),
+      disk("data", { bus: "SCSI" }),
+      disk("old", { readOnly: true }),
+    ];
     const guest = await start(n1, machine({ hotPlug: "Enabled" }, { volumes, hasLimits: true }));
     await n1.guests.reconcile(guest);
     const [before, signal] = [await observed(n1), AbortSignal.timeout(120_000)];
@@ -240,9 +244,9 @@ describe("a running machine", { skip }, () => {
     };
     const letters = (node, folder) => node.sh(`cat ${folder}/vm-100-* | tr -d '\\0' | tr -s A-Z`);
     const mirrorTo = async (id, heldFrom?) => {
-      await n1.sh(`mkdir /run/pool/${id}; cd /run/pool/${id}; truncate -s 1M vm-100-root vm-100-data`);
+      await n1.sh(`mkdir /run/pool/${id}; cd /run/pool/${id}; truncate -s 1M vm-100-root vm-100-data vm-100-old`);
       const mirrors = await n1.guests.switcher(guest).open(guest, id);
-      await mirrors.hold(heldFrom ? ["root", "data"] : [], signal);
+      await mirrors.hold(heldFrom ? ["root", "data", "old"] : [], signal);
       if (heldFrom) await n1.sh(`cp ${heldFrom}/vm-100-* /run/pool/${id}`).then(() => write("H"));
       await mirrors.start(volumes.map(({ volume }) => ({ volume, path: `/run/pool/${id}/vm-100-${volume}` })));
       return mirrors;
@@ -271,6 +275,8 @@ describe("a running machine", { skip }, () => {
       }
       assert.equal(await settled(id), true);
       await write("D");
+      const readOnly = (await n1.qmp("query-block")).filter(({ inserted }) => inserted?.ro);
+      assert.match(readOnly.map(({ qdev }) => qdev).join(), /^[^,]*volume-old[^,]*$/);
       assert.equal(await letters(n1, `/run/pool/${id}`), written + written);
     }
     assert.deepEqual([await letters(n1, "/run/pool/a"), await letters(n1, "/run/pool/b")], ["ABAB", "ABCDHCABCDHC"]);

@@ -427,7 +427,10 @@ for (const [kind, { config, startHost, skip }] of Object.entries(STORAGES))
     test("a disk is neither added nor removed until it has left", async () => {
       await start({ hotPlug: "Enabled" });
       await join();
-      guest = { ...guest, volumes: [...guest.volumes, { ...guest.volumes[1], volume: "d3", bootOrder: undefined }] };
+      guest = {
+        ...guest,
+        volumes: [...guest.volumes, { ...guest.volumes[1], volume: "d3", bootOrder: undefined, readOnly: true }],
+      };
       await n1.drivers.provision(guest, new Set(["d3"]));
       const attaches = async () => {
         await n1.drivers.hotPlug(guest).attach(guest, (await disksOn(n1))[3]);
@@ -439,7 +442,7 @@ for (const [kind, { config, startHost, skip }] of Object.entries(STORAGES))
       assert.equal(await attaches(), true);
       await join();
       assert.equal(await detaches(), false);
-      assert.match(JSON.stringify(await qmp("query-block")), /volume-d3/);
+      assert.equal((await qmp("query-block")).find(({ qdev }) => qdev === "volume-d3")?.inserted.ro, true);
       await leaves();
       await until("the removal", detaches);
     });

@@ -186,6 +186,10 @@ spec:
                   fieldPath: .volumes
                   reason: FieldValueForbidden
                   message: only a machine has buses; remove bus
+                - rule: has(self.machine) || !has(self.volumes) || !self.volumes.exists(volume, has(volume.readOnly))
+                  fieldPath: .volumes
+                  reason: FieldValueForbidden
+                  message: only a machine has read-only volumes; remove readOnly
                 - rule: >-
                     !has(self.machine) || !((has(self.machine.firmware) && self.machine.firmware == 'UEFI') || (has(self.machine.tpm) &&
                     self.machine.tpm == 'Enabled')) || (has(self.volumes) && self.volumes.size() > 0 && !self.volumes.exists(v,
@@ -388,6 +392,9 @@ spec:
                                   - SCSI
                                   - SATA
                                 description: 'As spec.volumes[].bus. Default: the template''s.'
+                              readOnly:
+                                type: boolean
+                                description: 'As spec.volumes[].readOnly. Default: the template''s.'
                               mountPath:
                                 type: string
                                 maxLength: 160
@@ -1316,6 +1323,9 @@ spec:
                         message: >-
                           a volume with a source has no image, bootOrder or CreateEmpty; remove them, or remove the source once the guest has the
                           volume
+                      - rule: '!has(self.readOnly) || !self.readOnly || !has(self.bus) || self.bus != ''SATA'''
+                        fieldPath: .readOnly
+                        message: a SATA disk cannot be read-only; choose the bus VirtIO or SCSI, or remove readOnly
                       - rule: >-
                           oldSelf.?storage.hasValue() || (!isQuantity(self.size) || !isQuantity(oldSelf.size) ||
                           quantity(self.size).compareTo(quantity(oldSelf.size)) >= 0)
@@ -1439,6 +1449,9 @@ spec:
                         description: >-
                           How a machine sees the disk. SCSI is virtio-scsi. SATA needs no driver in the guest, and is the slowest. Default VirtIO. A
                           change takes effect at the next start.
+                      readOnly:
+                        type: boolean
+                        description: A machine cannot write to the disk. Not for the bus SATA. Default false. A change takes effect at the next start.
                       mountPath:
                         type: string
                         maxLength: 160

@@ -152,6 +152,9 @@ spec:
                           - SCSI
                           - SATA
                         description: How a machine sees the disk. SCSI is virtio-scsi. SATA needs no driver in the guest, and is the slowest. Default VirtIO. A change takes effect at the next start.
+                      readOnly:
+                        type: boolean
+                        description: A machine cannot write to the disk. Not for the bus SATA. Default false. A change takes effect at the next start.
                       mountPath:
                         type: string
                         maxLength: 160

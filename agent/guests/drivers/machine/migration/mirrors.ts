@@ -6,7 +6,7 @@
  */
 
 import { QuorateError } from "../../../../../lib/errors.ts";
-import { filesBelow } from "../block-nodes.ts";
+import { filesBelow, viewOf } from "../block-nodes.ts";
 import type { MigrationMonitor } from "./monitor.ts";
 import type { DiskNode } from "./running.ts";
 
@@ -56,9 +56,11 @@ export async function holdMirrors(
 
 async function startMirror(qmp: MigrationMonitor, node: string, to: string, sync: "none" | "full"): Promise<void> {
   await qmp.run("blockdev-add", out(node, to));
+  // QEMU mirrors only a node that has no other node above it.
+  const hasView = (await nodes(qmp)).some((each) => each["node-name"] === viewOf(node));
   await qmp.run("blockdev-mirror", {
     "job-id": named("job", node),
-    device: node,
+    device: hasView ? viewOf(node) : node,
     target: named("out", node),
     sync,
     granularity: GRANULARITY,
@@ -127,7 +129,7 @@ export async function progressOf(qmp: MigrationMonitor, disks: readonly DiskNode
     const job = jobs.find(({ id }) => id === named("job", node));
     if (job === undefined) throw mirrorFailed(undefined);
     const totalBytes = job["total-progress"] || (job.status === "ready" ? 0 : size);
-    const dirty = dirtyBytes(all.filter((each) => each["node-name"] === node));
+    const dirty = dirtyBytes(all.filter((each) => [node, viewOf(node)].includes(each["node-name"])));
     const sentBytes = job["current-progress"];
     return { leftBytes: Math.max(dirty, totalBytes - sentBytes), totalBytes, sentBytes };
   });
