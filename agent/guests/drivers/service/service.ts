@@ -13,7 +13,7 @@ import type {
   StartOptions,
   StopOptions,
 } from "../driver.ts";
-import { pollUntil } from "../machine/answer-within.ts";
+import { pollUntil } from "../machine/index.ts";
 import { invalid } from "../names.ts";
 import { UNIT_FAILED, UNIT_IS_ALIAS, unitEnabled } from "../unit-faults.ts";
 import { HostUnits, hasEnded, type UnitStatus } from "../units.ts";
