@@ -25,12 +25,15 @@ export async function objectsOf({ client, namespace }: BackupParts, store: Backu
 }
 
 /** Whether another cluster made this backup. Backups of older releases record only their namespace. */
-export function isForeign(parts: BackupParts, { namespace, cluster, guest, uid }: StoredBackup): boolean {
+export function isForeign(parts: BackupParts, { namespace, cluster, guest, uid, timeMs }: StoredBackup): boolean {
   if (namespace !== parts.namespace) return true;
   const present = parts.caches.guest(guest);
-  // A promoted guest has adopted the uid that it has at the other site, which may use the same repository.
-  const mirrorId = present?.metadata.annotations?.[MIRROR_ANNOTATION];
-  const isOwn = (own: Guest) => uid === stableUid(own) || (uid !== mirrorId && backupUidsOf(own).includes(uid ?? ""));
+  // A promoted guest has adopted the uid that it has at the other site, which may use the same repository. An ended
+  // mirror leaves no annotation, but a cluster that made a backup after this one's creation is not its predecessor.
+  const mayBeInherited =
+    uid !== present?.metadata.annotations?.[MIRROR_ANNOTATION] &&
+    timeMs < Date.parse(parts.caches.cluster()?.metadata.creationTimestamp ?? "");
+  const isOwn = (own: Guest) => uid === stableUid(own) || (mayBeInherited && backupUidsOf(own).includes(uid ?? ""));
   if (present !== undefined && isOwn(present)) return false;
   return cluster !== undefined && cluster !== clusterUidOf(parts);
 }

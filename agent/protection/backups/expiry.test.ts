@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { stableUid } from "../../../crds/index.ts";
+import { isForeign } from "./catalog.ts";
 import { expirable, expired } from "./expiry.ts";
 
 const DAY_MS = 86_400_000;
@@ -42,7 +43,8 @@ test("for a day after an etcd restore, only later backups expire", () => {
   const stored = [made("new", 0.1), made("later", 0.2), made("earlier", 3)];
   const settled = (days) => {
     const lastTransitionTime = new Date(NOW - days * DAY_MS).toISOString();
-    return { cluster: { status: { conditions: [{ type: "StoreWentBack", status: "False", lastTransitionTime }] } } };
+    const conditions = [{ type: "StoreWentBack", status: "False", lastTransitionTime }];
+    return { cluster: { metadata: {}, status: { conditions } } };
   };
   assert.deepEqual(removed(stored, settled(0.9)), ["later"]);
   assert.deepEqual(removed(stored, settled(1.1)), ["later", "earlier"]);
@@ -53,11 +55,24 @@ test("a recreated guest displaces no backup of its predecessor", () => {
   assert.deepEqual(removed([...earlier, made("blank", 1), made("blank too", 2)]), ["blank too"]);
 });
 
-test("a guest that has adopted its predecessor's disks continues its backups", () => {
-  const adopted = (name) => ({ guests: [{ metadata: { name, uid: "web" }, status: { adoptedFrom: ["earlier"] } }] });
-  const stored = [made("old", 9, { guest: "web", uid: "earlier" }), made("new", 1, { guest: "web" })];
-  assert.deepEqual(removed(stored, adopted("web")), ["old"]);
-  assert.deepEqual(removed(stored, adopted("renamed")), []);
+const here = { metadata: { uid: "here", creationTimestamp: new Date(NOW - 5 * DAY_MS).toISOString() } };
+const heir = (name = "web") => ({ metadata: { name, uid: "web" }, status: { adoptedFrom: ["earlier"] } });
+
+test("a guest that has adopted its predecessor's disks continues its backups of this cluster", () => {
+  const removedOf = (cluster, name?) =>
+    removed([made("old", 9, { guest: "web", uid: "earlier", cluster }), made("new", 1, { guest: "web" })], {
+      cluster: here,
+      guests: [heir(name)],
+    });
+  assert.deepEqual(removedOf("here"), ["old"]);
+  assert.deepEqual([removedOf("here", "renamed"), removedOf("peer"), removedOf(undefined)], [[], [], []]);
+});
+
+test("the backups that the other site of an ended mirror makes are not this cluster's", () => {
+  const parts = { namespace: "lab", caches: { cluster: () => here, guest: () => heir() } };
+  const isOfOther = (days) =>
+    isForeign(parts as never, made("b", days, { namespace: "lab", guest: "web", uid: "earlier", cluster: "other" }));
+  assert.deepEqual([isOfOther(1), isOfOther(9)], [true, false]);
 });
 
 test("an exported guest that begins with empty disks pushes out no backup of the lost ones", () => {

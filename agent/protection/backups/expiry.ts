@@ -47,9 +47,10 @@ export function expired({
   const untouched = known.filter(({ isRewritten }) => !isRewritten);
   const good = untouched.filter(({ id, isComplete }) => isComplete && !discarded.has(id));
   const present = new Set<string | undefined>(guests.map(stableUid));
-  // The backups of an earlier Guest whose disks a guest has adopted form one series with its own.
-  const uidOf = ({ guest: name, uid }: StoredBackup) => {
-    const guest = guestsByName(guests).get(name);
+  // The backups of an earlier Guest whose disks a guest has adopted form one series with its own. That requires
+  // this cluster's uid in them, because disks also come from clusters that still rely on their backups.
+  const uidOf = ({ guest: name, uid, cluster: maker }: StoredBackup) => {
+    const guest = cluster !== undefined && maker === stableUid(cluster) ? guestsByName(guests).get(name) : undefined;
     return guest !== undefined && backupUidsOf(guest).includes(uid ?? "") ? stableUid(guest) : uid;
   };
   const old = (isPaused ? [] : policies).flatMap((policy) => {

@@ -349,7 +349,7 @@ function wantedBackup(
   const isDrill = metadata.labels?.[DRILL_LABEL] !== undefined;
   return {
     ...wanted,
-    accepts: (each) => (isDrill ? backupUidsOf(original).includes(each.uid ?? "") : !isForeign(parts, each)),
+    accepts: (each) => !isForeign(parts, each) && (!isDrill || backupUidsOf(original).includes(each.uid ?? "")),
   };
 }
 
