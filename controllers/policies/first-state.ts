@@ -39,7 +39,7 @@ export function firstStateOf(guest: Guest, hosts: Pick<CacheSnapshot, "nodes" | 
 }
 
 /** A `spec.source` supplies disks before the first start. */
-function hasRun(guest: Guest): boolean {
+export function hasRun(guest: Guest): boolean {
   const { startTime, adoptedFrom = [] } = guest.status ?? {};
   return startTime !== undefined || adoptedFrom.length > 0 || (hadDisks(guest) && guest.spec.source === undefined);
 }

@@ -96,6 +96,37 @@ describe("an HAPolicy", () => {
     assert.equal(stateOf(world, "web1"), "Started");
   });
 
+  /** Deletes the stopped web1, and applies a Guest of that name an hour later. */
+  const recreated = (status: object, slip = (_: World) => {}) => {
+    const world = started();
+    world.apply("HAResource", "web1", { state: "Stopped" });
+    world.status("HAResource", "web1", { state: "Stopped", nodeName: "n1" });
+    world.delete("Guest", "web1");
+    slip(world);
+    world.settle();
+    world.wallMs += DAY_MS / 24;
+    world.guest("web1", "n1", { ha: "true" });
+    world.status("Guest", "web1", { ...status });
+    return world;
+  };
+
+  it("starts a guest that gets new disks under the name of a stopped one, but not one that adopts its disks", () => {
+    const states = [{}, { adoptedFrom: ["u"] }].map((status) => {
+      const world = recreated(status);
+      world.settle();
+      return stateOf(world, "web1");
+    });
+    assert.deepEqual(states, ["Started", "Stopped"]);
+  });
+
+  it("lets a guest start as new even if the policy of the deleted one is gone", () => {
+    const world = recreated({ nodeName: undefined }, (each) => each.delete(KIND, "default"));
+    const { metadata } = world.get("Guest", "web1");
+    metadata.annotations = { [ADOPT_ANNOTATION]: startAsNew(metadata.uid ?? "") };
+    world.settle();
+    assert.deepEqual(world.names("HAResource"), ["web2"]);
+  });
+
   it("neither starts nor stops a guest that passes to another policy, and back", () => {
     const world = started();
     world.apply("HAResource", "web1", { state: "Stopped" });

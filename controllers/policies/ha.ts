@@ -9,9 +9,12 @@ import {
   HA_RESOURCES,
   type HAPolicy,
   type HAResource,
+  hadDisks,
   isGenerated,
   isIdleAndGenerated,
+  isInFuture,
   POLICY_LABEL,
+  volumesOf,
   writtenSettings,
 } from "../../crds/index.ts";
 import { remove } from "../../lib/kube/index.ts";
@@ -19,7 +22,7 @@ import type { Finding } from "../conditions.ts";
 import { counted, listed } from "../counted.ts";
 import { apart, type CacheSnapshot, inOrder, NOTHING, recordEvent, type Work } from "../runtime/index.ts";
 import { claim, type Overlap } from "./claims.ts";
-import { type FirstState, firstStateOf } from "./first-state.ts";
+import { type FirstState, firstStateOf, hasRun } from "./first-state.ts";
 import { countdown, createManaged, follow, ownerOf, SELECTED, startsAsNew } from "./managed.ts";
 import { leftToOthers, type PolicyPlan, statusWork, TIMES_MS, withoutGuests } from "./status.ts";
 import { type Unselected, unselectedEvent } from "./unselected.ts";
@@ -37,7 +40,7 @@ export function planHa(snapshot: CacheSnapshot, cluster: Cluster, wallMs: number
   const work = guests.flatMap((guest) => {
     const [policy, resource] = [policyOf.get(guest.metadata.name), resourceOf.get(guest.metadata.name)];
     if (policy === undefined) return [];
-    if (resource !== undefined) return isGenerated(resource) ? (reconcile(guest, policy, resource) ?? []) : [];
+    if (resource !== undefined) return isGenerated(resource) ? (reconcile(guest, policy, resource, wallMs) ?? []) : [];
     const state = policy.spec.state === "Started" ? firstStateOf(guest, snapshot) : undefined;
     isUndecided ||= state === "Undecided" && guest.status?.nodeName !== undefined;
     return generate(guest, policy, state);
@@ -94,9 +97,19 @@ function generate(guest: Guest, policy: HAPolicy, state: FirstState | undefined)
   return inOrder(created, recordEvent(note, event));
 }
 
-function reconcile(guest: Guest, policy: HAPolicy, resource: HAResource): Work | undefined {
-  if (startsAsNew(guest) && isIdleAndGenerated(resource) && resource.status?.nodeName !== undefined)
-    return remove(HA_RESOURCES, resource);
+/** Whether the HAResource describes a deleted guest, with which this Guest shares only its name. */
+function isOfNamesake(resource: HAResource, guest: Guest, wallMs: number): boolean {
+  if (!isIdleAndGenerated(resource) || resource.status?.nodeName === undefined) return false;
+  // A Guest that is bound without having adopted disks gets new ones.
+  const isBlank = volumesOf(guest).length > 0 && !hadDisks(guest) && !hasRun(guest);
+  const getsNewDisks = isBlank && guest.status?.nodeName !== undefined;
+  const { creationTimestamp: since = "" } = guest.metadata;
+  const isOlder = (resource.metadata.creationTimestamp ?? "") < since && !isInFuture(since, wallMs);
+  return startsAsNew(guest) || (getsNewDisks && isOlder && resource.spec.state !== "Started");
+}
+
+function reconcile(guest: Guest, policy: HAPolicy, resource: HAResource, wallMs: number): Work | undefined {
+  if (isOfNamesake(resource, guest, wallMs)) return remove(HA_RESOURCES, resource);
   const { state, ...others } = settingsOf(policy);
   // A label or selector can be mistyped, so a guest that passes to another policy is neither started nor stopped.
   const isSwitch = resource.metadata.labels?.[POLICY_LABEL] !== policy.metadata.name;
@@ -124,7 +137,8 @@ function planUnselected(
   // While a deleted Guest may still run, the HAResource keeps a new Guest of its name from starting on another node.
   const isHarmless =
     guest === undefined ? isIdle : !UNDER_WAY.includes(status?.state) && (guest.spec.runStrategy ?? "") !== opposed;
-  if ((isUnused && isIdle && owner !== undefined) || (isOver && isHarmless))
+  const isLeftOver = guest !== undefined && isOfNamesake(resource, guest, moment.wallMs);
+  if (isLeftOver || (isUnused && isIdle && owner !== undefined) || (isOver && isHarmless))
     return { guest: metadata.name, work: remove(HA_RESOURCES, resource) };
   return { guest: metadata.name, work: write ?? NOTHING, ...(isNew && guest && owner && { releasedBy: owner }) };
 }
