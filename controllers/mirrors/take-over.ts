@@ -5,6 +5,7 @@ import {
   type GuestMirror,
   type GuestSpec,
   type GuestVolume,
+  type GuestVolumeStatus,
   HA_RESOURCES,
   type HAResource,
   INSTANCE_ID_ANNOTATION,
@@ -17,6 +18,7 @@ import {
   POLICY_LABEL,
   PROVISIONED_ANNOTATION,
   REQUEST_ANNOTATION,
+  stateVolumes,
   type Written,
 } from "../../crds/index.ts";
 import { create, patch, type Write } from "../../lib/kube/index.ts";
@@ -111,7 +113,7 @@ function withDisks(
   site: Site,
   record: GuestMirror,
   { metadata, status = {} }: Guest,
-  { hardware }: MirroredDefinition,
+  { hardware, spec }: MirroredDefinition,
 ): object {
   const { name: node, volumeNames = [], run: heldRun = 0 } = heldOf(record) ?? { name: "" };
   const disks = mirroredDisks(site, record);
@@ -121,7 +123,9 @@ function withDisks(
   const run = highest > Math.max(heldRun, status.run?.number ?? 0) ? highest + 1 : heldRun;
   const { vmid, volumes = [], guestUid } = record.status ?? {};
   const here = volumes.filter(({ name }) => volumeNames.includes(name));
-  const others = status.volumes?.filter(({ name }) => !volumeNames.includes(name)) ?? [];
+  const others = (status.volumes ?? [])
+    .filter(({ name }) => !volumeNames.includes(name))
+    .map((volume) => asAfterPromotion(volume, spec, disks));
   // Collect the Guest UIDs with which the standby's disks are labelled. The promoted Guest may use disks of an earlier
   // Guest object, such as one erased by an etcd restore, only if its `status.adoptedFrom` lists that UID.
   const onDisks = site.inventories.flatMap((inventory) =>
@@ -146,6 +150,19 @@ function withDisks(
     ...(hardware !== undefined &&
       hardware.revision >= (status.hardware?.revision ?? 0) && { hardware: { generationId: null, ...hardware } }),
   };
+}
+
+/** The copy of a volume that the peer has removed is set aside, so the volume starts empty if it is added again. */
+function asAfterPromotion(
+  volume: GuestVolumeStatus,
+  spec: GuestSpec,
+  disks: readonly MirroredDisk[],
+): GuestVolumeStatus {
+  const declared = [...(spec.volumes ?? []).map(({ name }) => name), ...Object.values(stateVolumes(spec.machine))];
+  const held = disks.filter((disk) => disk.volume === volume.name);
+  if (declared.includes(volume.name) || held.length === 0 || held.some(({ role }) => role === "Own")) return volume;
+  const { lastNodeName: _node, detached: _detached, ...rest } = volume;
+  return { ...rest, unused: true };
 }
 
 /**

@@ -117,3 +117,41 @@ test("the table names the pairs of operations that have not overlapped", () => {
   const seen = Object.fromEntries(PAIRS.filter((pair) => !pair.includes("Drill")).map((pair) => [pair, 5]));
   assert.match(overlapTable({ ...seen, "Start+Drill": 1 }), /^never overlapped: Stop\+Drill, Failover\+Drill/m);
 });
+
+if (LONG)
+  for (const hot_plug of [true, false])
+    test(`a volume that the peer removed starts empty after a failback, ${hot_plug ? "with" : "without"} hot-plug`, async () => {
+      const nodes = Object.fromEntries(
+        ["a1", "b1"].map((name) => [name, { power: true, network: true, site: name[0] }]),
+      );
+      const services = { m100: { node: "a1", machine: true, volumes: 2, hot_plug, mirror: { interval: 10 } } };
+      const op = (name, fields) => [{ op: name, service: "m100", ...fields }];
+      const steps = {
+        25: op("promote", { site: "b" }),
+        45: op("volume.remove"),
+        50: op("service.want", { state: "stopped" }),
+        55: op("service.want", { state: "started" }),
+        80: op("promote", { site: "a" }),
+        100: op("volume.add", { name: "disk2" }),
+        ...(!hot_plug && {
+          105: op("service.want", { state: "stopped" }),
+          110: op("service.want", { state: "started" }),
+        }),
+        124: op("delay"),
+      };
+      const script = { steps: Object.values(steps), step_times: Object.keys(steps).map(Number), end_time: 125 };
+      const setup = { nodes, services };
+      const world = await SiteWorld.make(
+        parseScenario({ timings: "quorate", cluster: { protection: true }, setup, ...script }),
+      );
+      const pool = world.disks.pool("a1");
+      const disk = () => pool.find({ vmid: 100, volume: "disk2" });
+      let beforeAddition;
+      world.time.at(99_000, () => (beforeAddition = [disk(), pool.recoveryPoints.size]));
+      assert.deepEqual(
+        (await world.run()).filter((event) => event.class === "violation"),
+        [],
+      );
+      assert.deepEqual(beforeAddition, [undefined, 1]);
+      assert.ok(disk().content.number > 100, "the guest writes to a new disk");
+    });

@@ -24,7 +24,7 @@ export interface MirrorOptions
   >;
   /** Whether the objects may be from an etcd backup, and not yet corrected. */
   readonly mayBeRestored: () => boolean;
-  readonly inventory: Pick<Inventory, "hasPromotedDisks">;
+  readonly inventory: Pick<Inventory, "disks" | "hasPromotedDisks">;
   readonly storages: Pick<Storages, "of" | "localVolumes" | "replicatedVolumes">;
   readonly stops: { stop(guest: Guest, signal: AbortSignal): Promise<void>; force(guest: string): void };
   readonly drivers: Pick<Guests, "kill">;

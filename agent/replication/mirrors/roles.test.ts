@@ -22,7 +22,13 @@ async function interruptedRestore(host, state) {
   const clock = { wallMs: () => 0, sleep: async () => {} };
   return {
     recoveryPoints,
-    parts: { host, clock, storages: { of: () => driver }, replication: { onRecoveryPoint() {} } },
+    parts: {
+      host,
+      clock,
+      inventory: { disks: [] },
+      storages: { of: () => driver },
+      replication: { onRecoveryPoint() {} },
+    },
   };
 }
 
@@ -58,7 +64,12 @@ test("a promotion does not roll the guest's disks back to the leftover copy of a
   );
   const inspect = async (ids) => ids.map((id) => ({ id, exists: true, ...states[id.volume] }));
   const driver = { inspect, activate: async () => {}, replication };
-  await activate(volumes, 3, { host, clock: { wallMs: () => 0 }, storages: { of: () => driver } });
+  await activate(volumes, 3, {
+    host,
+    clock: { wallMs: () => 0 },
+    inventory: { disks: [] },
+    storages: { of: () => driver },
+  });
   assert.deepEqual(
     calls.filter((call) => /^(becomeCopy|rollBack|setAside|observe)/.test(call)),
     [],

@@ -129,7 +129,10 @@ export async function activate(volumes: readonly GuestVolume[], epoch: number, p
   // remove the file, or it would block the promoted guest's start or roll its disks back.
   if (!found.some(isOwn)) await parts.host.removeFile(journalFile(held[0].volume.vmid));
   // A copy that lacks the snapshot being promoted is inconsistent with the other volumes. Make it a recovery point.
-  for (const { volume } of found.filter((one) => !held.includes(one) && !isOwn(one))) {
+  const removed = (await unlistedCopies(held[0], volumes, parts)).filter(({ state }) =>
+    state.versions.every(({ name }) => name !== set.name),
+  );
+  for (const { volume } of [...found.filter((one) => !held.includes(one) && !isOwn(one)), ...removed]) {
     await driverOf(parts, volume).replication.setAside(volume, clock.wallMs());
     ofNode.onRecoveryPoint();
   }
@@ -157,6 +160,17 @@ export async function activate(volumes: readonly GuestVolume[], epoch: number, p
     await replication.snapshot([volume], name, job, state.stamp && { ...state.stamp, epoch });
     await replication.hold(volume, job, [name]);
   }
+}
+
+/** The copies of volumes that the mirror no longer sends. A volume that is added again must not get such old data. */
+async function unlistedCopies(one: HeldData, listed: readonly GuestVolume[], parts: MirrorParts): Promise<HeldData[]> {
+  const copies = parts.inventory.disks
+    .filter(({ vmid, uid }) => vmid === one.volume.vmid && uid === one.state.guest)
+    .filter(
+      ({ role, volume }) => (role === "Copy" || role === "Incomplete") && listed.every((it) => it.volume !== volume),
+    )
+    .map(({ volume, storageName }) => ({ ...one.volume, volume, storage: storageName }));
+  return (await heldOf(copies, parts)).filter((copy) => !isOwn(copy));
 }
 
 /** Whether disks that the standby did not list were left out when the others became copies. They may be ahead. */
