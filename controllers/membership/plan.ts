@@ -11,7 +11,6 @@ import {
   isLeaving,
   nobodyStays,
   type ReplicationJob,
-  stableUid,
   theCluster,
 } from "../../crds/index.ts";
 import { rfc3339 } from "../../lib/kube/index.ts";
@@ -19,7 +18,7 @@ import type { Qnetd } from "../qdevice/index.ts";
 import type { AgentLiveness, AgentReport } from "../runtime/index.ts";
 import { type Adoption, judgeAdoption, type Takeover } from "./adoption.ts";
 import { clusterStatus, type OverrideState, secondClusterStatus } from "./cluster-status.ts";
-import { formerNodesOf, normalize } from "./corosync-config.ts";
+import { formerNodesOf } from "./corosync-config.ts";
 import { type DesiredOutput, desiredFrom, type NodeFacts } from "./desired.ts";
 import { desiredQDevice } from "./desired-qdevice.ts";
 import type { LastingPair } from "./disconnected-pairs.ts";
@@ -27,6 +26,7 @@ import { type NodeIds, nodeIdsOf } from "./node-ids.ts";
 import { nodeStatus, nodeStatusWithoutCluster } from "./node-status.ts";
 import { agreementOf, observeNode, runningIdsOf } from "./observations.ts";
 import { revivedOverride } from "./override-risk.ts";
+import { ofCluster } from "./ownership.ts";
 import type { Problem } from "./problem.ts";
 import { isFenced, type RemovalFacts, removalFacts } from "./removal.ts";
 import type { Agreement } from "./reports.ts";
@@ -99,10 +99,7 @@ export function planMembership(view: View): Plan {
   // Of the namespace's Cluster objects, use the one that published corosync.conf or, if that is gone, the oldest.
   const cluster = theCluster(declared, view.published?.cluster) ?? theCluster(declared, undefined);
   if (cluster === undefined || view.ends) return withoutCluster(view);
-  if (nobodyStays(view.nodes) && view.obstacle === undefined) {
-    const decision = suspension(cluster, view.published);
-    return { ...withoutCluster(view), ...(decision && { cluster, decision, released: [] }) };
-  }
+  if (nobodyStays(view.nodes) && view.obstacle === undefined) return withoutNodes(view, cluster);
 
   const alive = new Set(view.nodes.map(({ metadata }) => metadata.name).filter((name) => isAlive(view, name)));
   const adoption = judge(view, cluster, alive);
@@ -220,35 +217,6 @@ function leaving(
   };
 }
 
-/**
- * Completes the planned corosync ConfigMap with the Cluster's uid, the authkey's fingerprint and the former nodes. Also
- * plans an update if only the uid or the fingerprint is missing, as in a ConfigMap from an older release.
- */
-function ofCluster(decision: Decision, cluster: Cluster, view: View): Decision {
-  const { published, obstacle } = view;
-  const { uid } = cluster.metadata;
-  const origin = stableUid(cluster);
-  const isIncomplete =
-    published?.cluster === undefined ||
-    keyOf(published, cluster, view) !== published.key ||
-    (published.cluster === uid && (published.origin ?? uid) !== origin);
-  const publish = decision.publish ?? (isIncomplete ? published : undefined);
-  if (publish === undefined || uid === undefined || obstacle !== undefined) return decision;
-  const config = normalize({ ...publish.config, formerNodes: formerNodesOf(cluster.status, publish.config) });
-  const key = keyOf(publish, cluster, view);
-  const { origin: _, ...rest } = publish;
-  const identity = { cluster: uid, ...(origin !== uid && { origin }) };
-  return { ...decision, publish: { ...rest, config, ...identity, ...(key === undefined ? {} : { key }) } };
-}
-
-/** The authkey fingerprint and revision to publish to hosts. Except during a rotation, it is the Secret's key. */
-function keyOf({ key }: Published, { spec }: Cluster, { keyFingerprint, published }: View): Published["key"] {
-  const isSettled = published?.key === key && key?.replaces === undefined;
-  if (keyFingerprint === undefined || (key !== undefined && !isSettled) || key?.fingerprint === keyFingerprint)
-    return key;
-  return { fingerprint: keyFingerprint, revision: (key?.revision ?? 0) + 1, generation: spec.crypto.keyGeneration };
-}
-
 /** Assigns no corosync node ids. Used until a new Cluster has adopted its running hosts, which already have ids. */
 const NO_IDS: NodeIds = { ids: new Map(), problems: [] };
 
@@ -299,6 +267,12 @@ function withoutCluster({ nodes, agents, ends, wallMs }: View): Plan {
     jobsToRemove: [],
     released: nodes.filter(({ metadata }) => metadata.deletionTimestamp !== undefined),
   };
+}
+
+/** The plan while all ClusterNodes are being deleted: they lose their finalizer once the Cluster is suspended. */
+function withoutNodes(view: View, cluster: Cluster): Plan {
+  const decision = suspension(cluster, view.published);
+  return { ...withoutCluster(view), ...(decision && { cluster, decision, released: [] }) };
 }
 
 function livenessOf({ agents }: Pick<View, "agents">, name: string): AgentLiveness {
