@@ -1214,7 +1214,7 @@ spec:
                   maximum: 3600
                   description: >-
                     Seconds that the guest has to shut down before its power is cut, in a stop, restart, relocation or host shutdown. A value other
-                    than 60 in its HAResource takes precedence. If unset, only a host shutdown cuts the power, after 60 s; other stops wait.
+                    than 60 in its HAResource takes precedence. Default: only a host shutdown cuts the power, after 60 s; other stops wait.
                 readinessProbe:
                   title: GuestReadinessProbe
                   type: object
