@@ -161,7 +161,7 @@ const AT_PEER: Partial<Record<MirrorPhase | "Unknown", string>> = {
   Unknown: "the peer has not reported its role. If this lasts, repair its API server, or apply and adopt its Cluster",
   Active:
     "the peer sends what it has, and then stops the guest. If this lasts, its GuestMirror there says why; after a repair, delete this Promotion and promote again",
-  Stopping: "the peer stops the guest",
+  Stopping: "the peer stops the guest. If it does not shut down, kubectl quorate stop --force there cuts its power",
   Sending: "the peer sends the rest",
   Releasing:
     "the peer releases the guest. If this lasts, its host there is lost: delete this Promotion, and promote unplanned here",
