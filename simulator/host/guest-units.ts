@@ -161,9 +161,10 @@ export class GuestUnits implements GuestDriver {
     this.#hanging.get(name)?.abort();
     if (!guests.runsOn(name, node)) return;
     const since = guests.startedAt(name, node);
-    const until = machine.time.now + STOP_MS + Math.min(guests.stopsAfter(name, node), timeoutSeconds * 1000);
-    // Poll, because a forced stop may end the guest earlier.
-    while (machine.time.now < until && guests.startedAt(name, node) === since) await machine.sleep(STOP_MS);
+    const earliest = machine.time.now + STOP_MS;
+    const until = () => earliest + Math.min(guests.stopsAfter(name, node), timeoutSeconds * 1000);
+    // Poll, because a forced stop may end the guest earlier, and a repair ends its hang.
+    while (machine.time.now < until() && guests.startedAt(name, node) === since) await machine.sleep(STOP_MS);
     if (guests.startedAt(name, node) !== since) return;
     const hangs = guests.hangs(name, node) || disks.sync.isHeld(name, node);
     if (timeoutSeconds === 0 || guests.stopsAfter(name, node) > timeoutSeconds * 1000)
