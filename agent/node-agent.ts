@@ -17,6 +17,7 @@ const PRECHECKS_MS = 250;
 const SYNC_MS = 250;
 const STATUS_MS = 2_000;
 const LOAD_MS = 10_000;
+const SHARES_MS = 30_000;
 const TRANSFER_MS = 5_000;
 /** The interval for polling guest processes on a host without guests. A poll's result expires after `FRESH_MS`. */
 const IDLE_POLL_MS = 3_000;
@@ -196,6 +197,7 @@ export class NodeAgent {
       }),
       every(TICK_MS, "locks", async () => caches.isAdopted() && lockStatus.report()),
       every(TICK_MS, "inventory", () => this.#parts.guest.inventory.reconcile()),
+      every(SHARES_MS, "shares", () => this.#parts.cluster.shares.check()),
       every(LOAD_MS, "storage-trials", async () => void this.#parts.guest.trials?.reconcile(whileUp)),
       every(TICK_MS, "lineage", async () => {
         const isStopped = (name: string) => caches.record(name)?.state === "Stopped";

@@ -8,6 +8,7 @@ import { Fencing } from "./ha/fencing/index.ts";
 import { otherMembers } from "./ha/lrm/index.ts";
 import { type HostParts, hostParts, type LrmHooks, nodeContext } from "./host-parts.ts";
 import type { NodeAgentOptions } from "./options.ts";
+import { Shares } from "./storage/inventory/index.ts";
 
 export type NodeParts = ReturnType<typeof nodeParts>;
 
@@ -39,6 +40,7 @@ export function clusterParts(
     here: () => guests.here(),
     withClones: (disks) => syncCopies.shownInFound(disks),
   });
+  const shares = new Shares(context);
   const report = new NodeReport(context, {
     mode,
     release: release.version,
@@ -52,12 +54,14 @@ export function clusterParts(
     confinement: () => drivers.confinement,
     machines: () => machines.offer,
     containers: () => drivers.containers,
-    storageFacts: () =>
-      inventory.storages.map((each) => ({
+    storageFacts: () => [
+      ...inventory.storages.map((each) => ({
         ...each,
         problem: inventory.problemOf(each.name),
         trialProblem: trials?.problems.get(each.name),
       })),
+      ...shares.reports,
+    ],
     found,
     qdevice: () => qdevice.state,
     hardware: host.hardware,
@@ -76,5 +80,5 @@ export function clusterParts(
     onChange: async () => report.write(await host.bootId()),
   });
   report.include(() => ({ fencing: fencing.status, prechecks: prechecks.results }));
-  return { membership, fencing, prechecks, report };
+  return { membership, fencing, prechecks, report, shares };
 }

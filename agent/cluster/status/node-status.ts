@@ -16,6 +16,7 @@ import { type LinkFacts, linkStatus, linksHealthy, linksUp } from "./node-links.
 type StorageFacts = StorageReport & {
   readonly problem?: string | undefined;
   readonly trialProblem?: string | undefined;
+  readonly isShared?: true;
 };
 
 /** What the agent knows of its host at one moment. */
@@ -274,14 +275,15 @@ function storagesAvailable(storages: readonly StorageFacts[]): Finding {
     const problems = storages.flatMap(({ name, trialProblem }) =>
       trialProblem === undefined ? [] : `storage "${name}" ${trialProblem}`,
     );
-    if (problems.length === 0) return { type, status: "True", reason: "Available", message: "all local storages work" };
+    if (problems.length === 0) return { type, status: "True", reason: "Available", message: "all storages work" };
     const message = `${problems.join("; ").slice(0, 800)}. ${TRIAL_REMEDY}`;
     return { type, status: "False", reason: "StorageTrialFailed", message };
   }
   const which = failed.map(({ name, state }) => `storage "${name}" is ${state.toLowerCase()}`).join(", ");
   const general = "Repair the pool, free space in it, or raise the quota. If it is suspended, reboot the host";
   const remedies = [...new Set(failed.map(({ problem }) => problem ?? general))].join(". ").slice(0, 800);
-  const message = `${which}; its guests under HA fail over to their copies. ${remedies}`;
+  const effect = failed.every(({ isShared }) => isShared) ? "" : "; its guests under HA fail over to their copies";
+  const message = `${which}${effect}. ${remedies}`;
   return { type, status: "False", reason: `Storage${failed[0].state}`, message };
 }
 

@@ -5,6 +5,7 @@ import type { Cluster, ClusterStorage } from "../../../crds/index.ts";
 import { ImageStore } from "../../guests/images/store.ts";
 import type { Host } from "../../host/index.ts";
 import { PATHS } from "../../runtime/index.ts";
+import { Shares } from "../inventory/index.ts";
 import { copyDifferences, fillFileSystem } from "./file-system.ts";
 import { Storages } from "./storages.ts";
 import { carry, snapshot } from "./testing/conformance.ts";
@@ -95,6 +96,19 @@ describe("a mount point", { skip }, () => {
       "cd /run/system; mount --bind served client; mkdir /var/lib/nfs; echo $PWD/exported '*(rw)' >/var/lib/nfs/etab",
     );
     for (const name of ["client", "served", "exported", "earlier"]) assert.equal(await health(name), "Available", name);
+  });
+
+  it("of a share shows in the node's status, with a remedy that cannot make it pass for the share", async () => {
+    await sh("cd /run/system; mkdir server share; mount --bind server share");
+    const storage = open("Directory", "/run/system/share", true);
+    const caches = { isAdopted: () => true, cluster: () => ({ spec: { storages: [{ name: "nfs", shared: true }] } }) };
+    const shares = new Shares({ caches, storages: { of: () => storage } });
+    await shares.check();
+    assert.equal(shares.reports[0].state, "Available");
+    await sh("umount /run/system/share");
+    await shares.check();
+    assert.equal(shares.reports[0].state, "Missing");
+    assert.match(shares.reports[0].problem, /share is not mounted; mount it$/);
   });
 
   it("gets no images", async () => {

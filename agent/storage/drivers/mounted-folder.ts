@@ -68,6 +68,8 @@ export async function requireMounted(host: Host, folder: Folder): Promise<void> 
   const marks = share === undefined ? [] : await entries(`${MARK}*`);
   if (share !== undefined && seen?.mark !== undefined) {
     if (marks.includes(seen.mark)) return;
+    // Creating the mark in a bare mount point would make that pass for the share.
+    if (isAbsent(seen.mountPoint)) throw refuse(`${seen.mountPoint} is not mounted; mount it`);
     throw refuse(
       `${path} is not the share that it was; mount that. If you have replaced the share, run: touch ${path}/${seen.mark}`,
     );

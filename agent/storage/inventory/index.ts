@@ -4,3 +4,4 @@
  */
 export { diskReports } from "./disk-reports.ts";
 export { Inventory } from "./inventory.ts";
+export { Shares } from "./shares.ts";
