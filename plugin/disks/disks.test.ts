@@ -148,6 +148,19 @@ test("a disk without a uid is removed only where it was seen, and a node that ke
   assert.deepEqual(await removals(), [[{ vmid: 101 }], [], []]);
 });
 
+test("the removal of a deleted guest's disks also deletes its jobs, which would hold up a namesake", async () => {
+  const { clock, all, put, removal, empty } = await lab();
+  await put(REPLICATION_JOBS, "old.n2", { guestName: "old" }, { jobId: "101-2" });
+  await put(REPLICATION_JOBS, "other.n2", { guestName: "other" }, { jobId: "1010-2" });
+  const removed = removeUnowned(101, removal("101"));
+  await clock.advance(500);
+  await empty("n1");
+  await clock.advance(3_000);
+  await removed;
+  const names = (await all(REPLICATION_JOBS)).map(({ metadata }) => metadata.name);
+  assert.deepEqual(names.sort(), ["db.n2", "other.n2", "web1.n2"]);
+});
+
 test("a disk of other software with the guest's vmid stays", async () => {
   const unused = { vmid: 100, volume: "disk-0", storageName: "tank", role: "Own" };
   const { clock, uid, removal, said, removals } = await lab("Stopped", [

@@ -174,8 +174,20 @@ export async function removeUnowned(vmid: number, removal: Removal): Promise<voi
       `no node reports a disk with vmid ${vmid}; see kubectl quorate disks -n ${namespace}`,
     );
   requireConfirmed(String(vmid), disks, removal);
+  await deleteJobsOf(vmid, users.guests, removal);
   const uidsOn = (node: string) => disks.filter((disk) => disk.uid || disk.nodeName === node).map(({ uid }) => uid);
   await destroy(vmid, uidsOn, removal);
+}
+
+/** Deletes the jobs of a deleted guest. They list copies, for which a new Guest of that name would wait. */
+async function deleteJobsOf(vmid: number, guests: readonly Guest[], removal: Removal): Promise<void> {
+  const { items } = await removal.client.list(REPLICATION_JOBS, { namespace: removal.namespace });
+  const own = items.filter(({ status }) => status?.jobId?.startsWith(`${vmid}-`));
+  for (const [name, jobs] of Map.groupBy(own, ({ spec }) => spec.guestName)) {
+    if (guests.some(({ metadata }) => metadata.name === name)) continue;
+    await deleteFound(name, "ReplicationJobs", removal, async () => jobs.map((job) => remove(REPLICATION_JOBS, job)));
+    await deleteDependents(name, guests, removal);
+  }
 }
 
 function requireConfirmed(
