@@ -212,7 +212,8 @@ function judge(
   });
   const namespace = `namespace "${metadata.namespace}"`;
   if (metadata.deletionTimestamp !== undefined) return refuse("Removing", "the job is being removed");
-  if (view.cluster === undefined) return refuse("ClusterNotFound", `no Cluster in ${namespace}; apply one first`);
+  if (view.cluster === undefined)
+    return refuse("ClusterNotFound", `no Cluster in ${namespace} has hosts; apply one first, with its ClusterNodes`);
   if (guest === undefined)
     return refuse("GuestNotFound", `no Guest "${spec.guestName}" in ${namespace}; apply it first, or delete this job`);
   if (source === undefined)

@@ -9,6 +9,8 @@ import { listDisks, showDisks } from "./list.ts";
 import { removeGuest, removeUnowned } from "./remove.ts";
 import { readDiskUsers } from "./users.ts";
 
+const UNREPORTED = "no node has reported its disks, so they are unknown; see kubectl quorate status\n";
+
 interface RemoveFlags extends WaitFlags {
   readonly vmid?: number;
   readonly confirm?: string;
@@ -37,7 +39,9 @@ export function addDisks(top: Command): void {
           throw notFound("Guest", "guests", name, namespace);
         const all = listDisks(inventories.items, users);
         const disks = name === undefined && !flags.unowned ? all : all.filter(({ guestName }) => guestName === name);
-        show(flags, { disks }, (nowMs, style) => showDisks(disks, nowMs, style));
+        show(flags, { disks }, (nowMs, style) =>
+          inventories.items.length === 0 ? UNREPORTED : showDisks(disks, nowMs, style),
+        );
       }),
     );
   addWaitFlags(

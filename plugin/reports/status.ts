@@ -180,14 +180,16 @@ function clusterReport(view: ClusterView): ClusterReport {
   const { quorum, config, leader, timings, rollout } = cluster.status ?? {};
   const synced = findCondition(cluster, "ConfigInSync");
   const shutdown = shutdownProgress(view);
+  // Hosts report through their ClusterNodes. Without any, they may well have quorum.
+  const quorate = view.nodes.length === 0 ? undefined : quorum?.quorate;
   return {
     name: cluster.metadata.name,
     namespace,
     outOfDate: outOfDate(view),
     ...(shutdown && { shutdown }),
-    quorate: quorum?.quorate,
+    quorate,
     votes:
-      quorum?.quorate === undefined
+      quorum === undefined || quorate === undefined
         ? undefined
         : { present: quorum.totalVotes ?? 0, expected: quorum.expectedVotes ?? 0, needed: quorum.neededVotes ?? 0 },
     flags: (quorum?.flags ?? []).filter((flag) => flag !== "Quorate"),
