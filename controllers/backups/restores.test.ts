@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { startHold } from "../../crds/index.ts";
 import { planRestore } from "./restores.ts";
 
-function restored(guestName: string, { source, annotations, guestMirrors = [] } = {}) {
+function planned(guestName: string, { source, annotations, guestMirrors = [], resources = [] } = {}) {
   const spec = { machine: { driver: "Libvirt" }, source };
   const definition = JSON.stringify({ metadata: { name: "web1", annotations }, spec });
   const world = {
@@ -14,12 +14,15 @@ function restored(guestName: string, { source, annotations, guestMirrors = [] } 
     alive: ["n1"],
     wallMs: 0,
     guestMirrors,
+    resources,
     backupStores: [{ metadata: { name: "vault" }, spec: {} }],
     backups: [{ metadata: { name: "b" }, spec: { storeName: "vault", guestName: "web1" }, status: { id: "0123abcd" } }],
   };
   const restore = { metadata: { uid: "u" }, spec: { backupName: "b" }, status: { guestName, definition } };
-  return planRestore(world, restore)[0].write.object;
+  return planRestore(world, restore)[0];
 }
+
+const restored = (...args) => planned(...args).write.object;
 
 const sourceOfRestored = (guestName: string, source?: object) => restored(guestName, { source }).spec.source.backup;
 
@@ -63,4 +66,10 @@ test("a Restore fails if its Guest finds or adopts the disks of an earlier one",
   assert.equal(phaseWith({ nodeName: "n1", adoptedFrom: ["earlier"] }), "Failed");
   assert.equal(phaseWith(waiting("PlaceUnclear")), "Running", "its disks may be lost");
   assert.equal(phaseWith(waiting("NotAdopted"), "new/g"), "Running");
+});
+
+test("a Restore fails if an HAResource would start its guest", () => {
+  const beside = (state) => planned("web1", { resources: [{ metadata: { name: "web1" }, spec: { state } }] });
+  assert.match(JSON.stringify(beside("Started")), /"Failed".*kubectl delete haresource web1 -n lab/);
+  assert.equal(beside("Stopped").write.object.metadata.name, "web1");
 });

@@ -71,7 +71,7 @@ export function planRestore(world: World, restore: Restore): Work[] {
   }
   if (guest !== undefined)
     return to("Failed", "NameTaken", `Guest "${guestName}" exists; restore --in-place, or --as another name`);
-  const obstacle = whyDisksAreInTheWay(guestName ?? "", spec.backupName, world);
+  const obstacle = whyDisksAreInTheWay(guestName ?? "", spec.backupName, world) ?? whyItWouldStart(world, guestName);
   if (obstacle !== undefined) return to("Failed", "NameTaken", obstacle);
   if (isLate)
     return to(
@@ -113,6 +113,12 @@ function followInPlace(world: World, restore: Restore, guest: Guest | undefined,
       : to("Failed", "NodeLost", `${nodeName} was lost; restore again`);
   const hasReturned = findCondition(restore, "Ready")?.reason === "NodeLost";
   return [...(hasReturned ? to("Running", "Downloading", `${nodeName} downloads the disks`) : []), ...mark(restore)];
+}
+
+/** A restored guest must stay stopped, because the original may still run in another cluster. */
+function whyItWouldStart({ resources, namespace }: World, name: string | undefined): string | undefined {
+  if (!resources.some(({ metadata, spec }) => metadata.name === name && spec.state === "Started")) return undefined;
+  return `HAResource "${name}" would start the restored guest, although the original may still run. Restore again after: kubectl delete haresource ${name} -n ${namespace}`;
 }
 
 function whyNotInPlace({ metadata }: Restore, isLate: boolean): string | undefined {

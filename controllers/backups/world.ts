@@ -25,6 +25,7 @@ export interface World
     | "backupPolicies"
     | "backups"
     | "guestMirrors"
+    | "resources"
   > {
   /** The Backups of each guest, by guest name. */
   readonly backupsOf: ReadonlyMap<string, readonly Backup[]>;

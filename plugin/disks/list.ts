@@ -18,7 +18,7 @@ import { table } from "../shared/table.ts";
 
 export interface ListedDisk extends DiskReport {
   readonly nodeName: string;
-  /** The guest that owns the disk, by its Guest or its GuestMirror; absent if there is none. */
+  /** The guest that owns the disk, by its Guest or its GuestMirror; absent for an unowned disk. */
   readonly guestName?: string;
   /** The node has been asked to destroy the disk. */
   readonly removing?: true;
