@@ -215,7 +215,10 @@ describe("kubectl quorate, against a real API server", { skip: whyNoControlPlane
   });
 
   it("acts on several objects, reports each, and fails if one failed", async () => {
-    assert.equal(await ok("stop", "--all"), "web1: stop requested; see kubectl quorate why web1 -n lab");
+    assert.deepEqual(
+      (await ok("stop", "--all")).split("\n"),
+      ["db1", "web1"].map((name) => `${name}: stop requested; see kubectl quorate why ${name} -n lab`),
+    );
     const { stdout, stderr, exitCode } = await run(["stop", "db9", "web1", "-n", NAMESPACE]);
     assert.equal(stdout, "web1: stop already requested");
     assert.match(stderr, /^error: .* has no Guest "db9".*\nerror: 1 of 2 failed: db9$/s);

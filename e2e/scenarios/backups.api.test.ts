@@ -127,6 +127,7 @@ describe("backups through the API", { skip: whyNoControlPlane() ?? btrfsMissing(
       namespace,
       host,
       client,
+      secrets: client,
       clock,
       log,
       caches,
