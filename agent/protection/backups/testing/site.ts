@@ -142,6 +142,7 @@ export class Site {
       backupsOf: Map.groupBy(api.all(BACKUPS), ({ spec }) => spec.guestName),
       inventories: [],
       guestMirrors: [],
+      resources: [],
       jobs: [],
       alive: ["n1"],
       isLost: () => false,
