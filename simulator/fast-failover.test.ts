@@ -64,7 +64,7 @@ async function play(
 
 describe("with the fast failover profile, the start elsewhere is ordered", () => {
   // Each cut meets another phase of the Lease's renewals.
-  const cuts = (LONG ? [0.1, 0.5, 0.9, 1.3, 1.7] : [0.1, 1.3]).map((offset) => BEGIN + offset);
+  const cuts = (LONG ? [0.1, 0.5, 0.9, 1.3, 1.7] : [0.1]).map((offset) => BEGIN + offset);
   for (const [what, setup, limit] of [
     ["three hosts", THREE, 11.4],
     ["three hosts with a fence device", WITH_DEVICE, 8.6],
@@ -137,7 +137,7 @@ describe("with the fast failover profile, a flapping link resets no host and sto
     ["three hosts with a fence device", WITH_DEVICE, 3],
     ["two hosts with a QDevice", TWO, 5],
   ] as const)
-    for (const down of LONG ? [0.5, 1, 2, longest] : [1, longest])
+    for (const down of LONG ? [0.5, 1, 2, longest] : [longest])
       for (const up of LONG ? [2.1, 3.2, 4.3] : [4.3])
         it(`on ${what}: down for ${down} s, up for ${up} s`, async () => {
           const starts = Array.from({ length: LONG ? 10 : 4 }, (_, i) => BEGIN + i * (down + up));

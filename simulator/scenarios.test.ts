@@ -21,16 +21,16 @@ const AFTERMATH_SECONDS = 70;
 
 /** Variants of a scenario that `make test` plays, which is named beside them. */
 const VARIANTS = Object.values({
-  "cut-node": ["cut-node-fast", "cut-node-of-5"],
+  "cut-node": ["cut-node-fast", "cut-node-of-5", "two-of-five-lost"],
   "equal-halves": ["equal-halves-with-qdevice"],
-  "leader-dies-after-take-lease": ["release-lease", "remove-lock", "set-node", "set-service"].map(
+  "leader-dies-after-take-lease": ["release-lease", "remove-lock", "set-node", "set-node-owner", "set-service"].map(
     (write) => `leader-dies-after-${write}`,
   ),
   "leader-dies-with-a-standby": ["leader-dies-while-waiting"],
   "keeper-restarts": ["keeper-restarts-without-power"],
-  "ring-cut-api-reachable": ["ring-cut-guest-cannot-stop"],
+  "ring-cut-api-reachable": ["ring-cut-guest-cannot-stop", "fenced-host-polls-late"],
   "never-joined": ["never-joined-votes-counted"],
-  "quorum-override-ends": ["quorum-override-expires", "quorum-override-then-restart"],
+  "quorum-override-ends": ["quorum-override-expires", "quorum-override-then-restart", "quorum-override-not-heard"],
   "together-follow-a-retry": [
     "partner-cannot-start",
     "moved-back",
@@ -41,6 +41,34 @@ const VARIANTS = Object.values({
   "failback-cannot-start": ["failback-waits-with-a-new-leader"],
   "host-frozen": ["host-frozen-briefly"],
   "override-end-missed": ["override-before-new-leader"],
+  "unguarded-confirmed-late": ["fence-device-late"],
+  "keeper-dead-before-arming": ["failover-to-silent-keeper"],
+  "copies-reported-before-early-fence": ["new-timings-during-failover", "failover-as-a-restore-settles"],
+  "target-fails-before-the-start": ["moved-before-failover-started", "pause-after-interrupted-failover"],
+  "synchronous-copy-on-a-host-that-was-not-reset": ["copy-on-a-host-that-was-not-reset"],
+  "restore-interrupted-then-pool-lost": ["restore-interrupted-then-pool-fails", "restore-interrupted-then-left"],
+  "restore-during-shutdown": ["restore-ends-in-a-shutdown", "storage-move-aborts-final-sync"],
+  "restore-on-isolated-host": ["restore-on-isolated-synchronous-host"],
+  "restore-after-move-and-stop": ["restore-from-before-first-run", "restore-while-a-host-boots"],
+  "restore-from-earlier-boots": ["restore-from-a-shutdown"],
+  "restore-hides-unguarded-writes": [
+    "restore-hides-guest-on-overridden-host",
+    "pool-lost-during-restore",
+    "erased-run-known-from-disks",
+  ],
+  "restore-repair-meets-an-unaware-host": ["restore-repair-meets-a-stale-host"],
+  "restore-while-a-host-is-isolated": [
+    "restore-while-an-isolated-host-reboots",
+    "restore-with-a-flapping-isolated-host",
+    "restore-binds-to-an-isolated-host",
+    "short-restore-missed-by-a-rebooted-host",
+    "fenced-host-sees-restore",
+  ],
+  "restore-while-guest-without-ha-is-cut-off": [
+    "restore-erases-running-guest",
+    "restore-erases-move-and-disarm",
+    "restore-unbinds-guest",
+  ],
 }).flat();
 
 const folder = fileURLToPath(new URL("./scenarios", import.meta.url));

@@ -240,7 +240,7 @@ export const SUITES: Readonly<Record<string, Readonly<Record<string, Topic>>>> =
   },
   "switch-sites": {
     "sites-simulated": {
-      also: ["sites", "double-runs", "protection"].map((name) => `simulator/sites/${name}.test.ts`),
+      also: ["sites", "clocks", "double-runs", "protection"].map((name) => `simulator/sites/${name}.test.ts`),
       only: ["failed-handovers", "erased-promotions"].map((name) => `simulator/sites/${name}.test.ts`),
     },
     mirrors: { only: ["e2e/scenarios/mirrors.api.test.ts", MIRROR_DATA] },
@@ -279,6 +279,7 @@ export const SUITES: Readonly<Record<string, Readonly<Record<string, Topic>>>> =
         "simulator/cluster-shutdown.test.ts",
         "simulator/search/search.test.ts",
         "simulator/disks/disks.test.ts",
+        "simulator/disks/ordinary-outages.test.ts",
         "simulator/disks/restores.test.ts",
         "simulator/protection/protection.test.ts",
         "simulator/protection/revived-requests.test.ts",

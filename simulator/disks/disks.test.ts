@@ -45,6 +45,7 @@ const HISTORIES = {
     defect: "starts-any-data",
   },
   "a move of a stopped guest from a node without its newest data loses nothing": {
+    long: true,
     guest: disposable,
     jobs: both,
     steps: {
@@ -147,6 +148,7 @@ const HISTORIES = {
     long: true,
   },
   "the node that got the last difference goes before one whose job ran later": {
+    long: true,
     guest: disposable,
     jobs: both,
     steps: { 30: run("node2"), 35: link("node2", { up: false }), 45: ring("node1", false) },
@@ -251,12 +253,14 @@ const HISTORIES = {
     lost: 0,
   },
   "a host that is switched off in order loses nothing": {
+    long: true,
     steps: { 60: { op: "node.shutdown", node: "node1" } },
     ends: "node2",
     lost: 0,
     defect: "no-last-difference",
   },
   "a shutdown with two targets leaves no recovery point": {
+    long: true,
     jobs: both,
     steps: { 30: { op: "node.shutdown", node: "node1" }, 45: power("node1", true), 70: run("node2") },
     lost: 0,
@@ -336,6 +340,7 @@ const HISTORIES = {
     lost: 96,
   },
   "the writes while only a minority reaches the API server count towards maxDataAgeSeconds": {
+    long: true,
     jobs: { node3: { interval: 5 } },
     guest: { max_data_age: 30 },
     steps: {

@@ -1,6 +1,7 @@
 /** With default settings, a guest keeps its newest data through each of these outages, and needs no command. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { LONG } from "../../lib/testing/long.ts";
 import { type Op, parseScenario } from "../scenario.ts";
 import { simulate } from "../world.ts";
 
@@ -19,6 +20,8 @@ interface Outage {
   readonly ends?: string;
   /** The guest is never started again. */
   readonly keepsRunning?: true;
+  /** It is a variant of another outage, so `make test` leaves it out. */
+  readonly long?: true;
 }
 
 const OUTAGES: Readonly<Record<string, Outage>> = {
@@ -30,6 +33,7 @@ const OUTAGES: Readonly<Record<string, Outage>> = {
     ends: "n2",
   },
   "a UPS shuts the cluster down without Kubernetes, and its host is six minutes late": {
+    long: true,
     guest: { jobs: { n2: {} }, failure_model: { stops_after: 45 } },
     steps: {
       10: { op: "cluster.allow-shutdown" },
@@ -49,6 +53,7 @@ const OUTAGES: Readonly<Record<string, Outage>> = {
     ends: "n2",
   },
   "its ReplicationPolicy was deleted, and its host loses power": {
+    long: true,
     guest: { policy: { count: 1 } },
     steps: { 15: { op: "policy.delete", service }, 35: power("n1", false), 75: power("n1", true) },
   },
@@ -87,7 +92,7 @@ function play({ guest = { jobs: { n2: {} } }, steps }: Outage) {
   );
 }
 
-for (const [name, outage] of Object.entries(OUTAGES))
+for (const [name, outage] of Object.entries(OUTAGES).filter(([, { long }]) => LONG || !long))
   test(`a guest loses nothing if ${name}`, async () => {
     const events = await play(outage);
     assert.deepEqual(

@@ -325,13 +325,14 @@ describe("a guest that has moved since the backup of etcd", () => {
       });
   });
 
-  it("gets no empty disks if the backup predates its first start", async () => {
-    const want = (state) => ({ op: "service.want", service, state });
-    const move = { ...MOVED[22], mode: "restart" };
-    const steps = { ...MOVED, 22: move, 25: want("started"), 32: want("stopped"), 38: restore, 65: want("started") };
-    const { starts } = await play({ guest: { want: "stopped", jobs: {} }, steps, until: 85 });
-    assert.deepEqual(starts, [["node2", 0]]);
-  });
+  if (LONG)
+    it("gets no empty disks if the backup predates its first start", async () => {
+      const want = (state) => ({ op: "service.want", service, state });
+      const move = { ...MOVED[22], mode: "restart" };
+      const steps = { ...MOVED, 22: move, 25: want("started"), 32: want("stopped"), 38: restore, 65: want("started") };
+      const { starts } = await play({ guest: { want: "stopped", jobs: {} }, steps, until: 85 });
+      assert.deepEqual(starts, [["node2", 0]]);
+    });
 
   it("starts from its disk after a power cut of all hosts", async () => {
     const steps = { ...MOVED, 35: [power(false, ...THREE), controllersDie(5)], 37: restore, 40: power(true, ...THREE) };
@@ -416,22 +417,23 @@ describe("a guest that has moved since the backup of etcd", () => {
   }
 });
 
-it("replication resumes after a restore has erased a stopped guest's failover", async () => {
-  const want = (state) => ({ op: "service.want", service, state });
-  const steps = {
-    15: want("stopped"),
-    25: MOVED[20],
-    27: power(false, "node1"),
-    50: { op: "job.run", service, target: "node3" },
-    60: [restore, power(true, "node1")],
-    80: want("started"),
-  };
-  const jobs = { node2: { interval: 10 }, node3: { interval: 10 } };
-  const world = await worldOf({ guest: { jobs }, steps, until: 110 });
-  await world.run();
-  const reasons = world.api.all(REPLICATION_JOBS).map((job) => findCondition(job, "Ready").reason);
-  assert.deepEqual(reasons, ["Scheduled", "Scheduled"]);
-});
+if (LONG)
+  it("replication resumes after a restore has erased a stopped guest's failover", async () => {
+    const want = (state) => ({ op: "service.want", service, state });
+    const steps = {
+      15: want("stopped"),
+      25: MOVED[20],
+      27: power(false, "node1"),
+      50: { op: "job.run", service, target: "node3" },
+      60: [restore, power(true, "node1")],
+      80: want("started"),
+    };
+    const jobs = { node2: { interval: 10 }, node3: { interval: 10 } };
+    const world = await worldOf({ guest: { jobs }, steps, until: 110 });
+    await world.run();
+    const reasons = world.api.all(REPLICATION_JOBS).map((job) => findCondition(job, "Ready").reason);
+    assert.deepEqual(reasons, ["Scheduled", "Scheduled"]);
+  });
 
 describe("a Guest that was recreated after the backup of etcd", () => {
   const recreate = { op: "objects.reapply", kind: "Guest", name: service, seconds: 2, adopt_after: 5 };
@@ -689,15 +691,16 @@ it("a source whose clock is ahead does not hide the age of its copy", async () =
   assert.deepEqual([starts, findCondition(resource, "Fresh").reason], [[], "ConsentNeeded"]);
 });
 
-it("a source whose clock is behind causes no needless consent", async () => {
-  const { starts, resource } = await play({
-    guest: { jobs: { node2: { interval: 5 } }, max_data_age: 30 },
-    steps: { 15: { op: "clock.step", node: "node1", seconds: -3600 }, 30: power(false, "node1") },
-    until: 60,
+if (LONG)
+  it("a source whose clock is behind causes no needless consent", async () => {
+    const { starts, resource } = await play({
+      guest: { jobs: { node2: { interval: 5 } }, max_data_age: 30 },
+      steps: { 15: { op: "clock.step", node: "node1", seconds: -3600 }, 30: power(false, "node1") },
+      until: 60,
+    });
+    assert.equal(starts[0][0], "node2");
+    assert.ok(resource.status.lastFailover.ageOfDataSeconds <= 30);
   });
-  assert.equal(starts[0][0], "node2");
-  assert.ok(resource.status.lastFailover.ageOfDataSeconds <= 30);
-});
 
 if (LONG)
   it("a quorum override that had ended before the restore does not suspend failovers again", async () => {

@@ -123,6 +123,7 @@ test("a machine that runs on demand and ends during its move stays off, and the 
   const live = await endsDuringMove(inMemoryPhase(panic()));
   assert.deepEqual([live.starts, live.node, live.state, live.reason], [1, "node1", "Failed", "GuestShutDown"]);
   assert.match(live.message, /shut down or failed during the move, and stays off on node1/);
+  if (!LONG) return;
 
   const slow = { op: "transfer.link", node: "node2", up: false };
   const restart = { 14: slow, 15: move("node2", { mode: "restart" }), 17: panic(), 19: { ...slow, up: true } };
@@ -208,20 +209,21 @@ test("a job continues after a long memory phase, and leaves no recovery point", 
   assert.deepEqual([violations(events), final(events).running_on, final(events).branches], [[], "node2", 0]);
 });
 
-test("a second migration that aborts the first reverse run leaves no recovery point", async () => {
-  const link = (node, more = {}) => ({ op: "transfer.link", node, ...more });
-  const steps = {
-    15: [{ op: "migration.at", step: "leave", ops: [link("node1", { up: false })] }, move("node2")],
-    25: [link("node3", { seconds: 5 }), move("node3")],
-    // It begins during the migration's first run, and delivers only the base of that run.
-    29: [link("node1", { seconds: 3 }), { op: "job.run", service, target: "node2" }],
-    37: [link("node1"), link("node3")],
-    69: { op: "delay" },
-  };
-  const jobs = { node2: { schedule: "daily" }, node3: { schedule: "daily" } };
-  const events = await play(steps, { until: 70, guest: { jobs, writes_every: 1 } });
-  assert.deepEqual([violations(events), places(events), final(events).branches], [[], ["node2", "node3"], 0]);
-});
+if (LONG)
+  test("a second migration that aborts the first reverse run leaves no recovery point", async () => {
+    const link = (node, more = {}) => ({ op: "transfer.link", node, ...more });
+    const steps = {
+      15: [{ op: "migration.at", step: "leave", ops: [link("node1", { up: false })] }, move("node2")],
+      25: [link("node3", { seconds: 5 }), move("node3")],
+      // It begins during the migration's first run, and delivers only the base of that run.
+      29: [link("node1", { seconds: 3 }), { op: "job.run", service, target: "node2" }],
+      37: [link("node1"), link("node3")],
+      69: { op: "delay" },
+    };
+    const jobs = { node2: { schedule: "daily" }, node3: { schedule: "daily" } };
+    const events = await play(steps, { until: 70, guest: { jobs, writes_every: 1 } });
+    assert.deepEqual([violations(events), places(events), final(events).branches], [[], ["node2", "node3"], 0]);
+  });
 
 for (const [node, at] of LONG
   ? [

@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
 import { PROMOTIONS } from "../../crds/index.ts";
+import { LONG } from "../../lib/testing/long.ts";
 import { outcomeOf } from "./admin.ts";
 import { GUEST, TwoSites } from "./two-sites.ts";
 
@@ -11,7 +12,7 @@ async function withClockAhead(site) {
   return sites;
 }
 
-for (const site of ["a", "b"])
+for (const site of LONG ? ["a", "b"] : ["a"])
   it(`a promotion enforces the true age of a copy if the clock of ${site} is ahead`, async () => {
     using sites = await withClockAhead(site);
     sites.a.powerOff();
@@ -20,12 +21,13 @@ for (const site of ["a", "b"])
     assert.equal(await outcomeOf(sites, sites.promote(sites.b, "Unplanned", 120)), "Completed");
   });
 
-it("a site whose clock is ahead gives back a guest that it never ran", async () => {
-  using sites = await withClockAhead("b");
-  const promotion = sites.promote(sites.b);
-  sites.onPhase = (_, phase) => phase === "Releasing" && sites.b.admin.delete(PROMOTIONS, promotion().metadata);
-  await sites.until("the handover", () => sites.b.record(GUEST).status.phase === "Promoting");
-  sites.onPhase = () => undefined;
-  assert.equal(await outcomeOf(sites, sites.promote(sites.a)), "Completed");
-  assert.deepEqual([sites.starts.at(-1), sites.violations], [{ node: "a1", hasAll: true }, []]);
-});
+if (LONG)
+  it("a site whose clock is ahead gives back a guest that it never ran", async () => {
+    using sites = await withClockAhead("b");
+    const promotion = sites.promote(sites.b);
+    sites.onPhase = (_, phase) => phase === "Releasing" && sites.b.admin.delete(PROMOTIONS, promotion().metadata);
+    await sites.until("the handover", () => sites.b.record(GUEST).status.phase === "Promoting");
+    sites.onPhase = () => undefined;
+    assert.equal(await outcomeOf(sites, sites.promote(sites.a)), "Completed");
+    assert.deepEqual([sites.starts.at(-1), sites.violations], [{ node: "a1", hasAll: true }, []]);
+  });

@@ -18,10 +18,11 @@ const third = {
 };
 const five = { ...third, nodes: { node4: up, node5: up } };
 
-test("clones that are set aside leave the snapshots of a move without a job", async () => {
-  const away = { 25: link(false), 32: { ...deleteJob, keep: true }, 35: want("stopped"), 45: want("started") };
-  assert.deepEqual((await play({ ...away, 60: [link(true), move("node2")] }, 100)).start, ["node2", 0]);
-});
+if (LONG)
+  test("clones that are set aside leave the snapshots of a move without a job", async () => {
+    const away = { 25: link(false), 32: { ...deleteJob, keep: true }, 35: want("stopped"), 45: want("started") };
+    assert.deepEqual((await play({ ...away, 60: [link(true), move("node2")] }, 100)).start, ["node2", 0]);
+  });
 
 const sourceIsDestroyed = [power("node1"), pool("lose", "node1")];
 const sitePower = (site, on) => ({ op: "site.power", site, on });
