@@ -45,7 +45,7 @@ describe("faults of hosts with their own kernels", { skip: whyNoLab() ?? false }
     await guest.undisturbedBy(() => guest.migrate(source, "--live", "--max-downtime=2s"));
   });
 
-  it("a full pool pauses the clones of a template, and a guest with a copy leaves it", async () => {
+  it("a full pool pauses the clones of a template and a guest with a copy, and all resume there", async () => {
     const guest = await mixedMachine(cluster());
     const [host, note] = [await guest.host(), await guest.write()];
     const clones: Machine[] = [];
@@ -65,18 +65,17 @@ describe("faults of hosts with their own kernels", { skip: whyNoLab() ?? false }
       );
     try {
       await shell(host, FILL);
-      for (const clone of clones)
+      for (const each of [guest, ...clones])
         await until(
-          `${clone.name} to pause`,
-          async () => findCondition(await clone.get(), "Ready")?.reason === "NoSpace",
+          `${each.name} to pause`,
+          async () => findCondition(await each.get(), "Ready")?.reason === "NoSpace",
         );
-      await guest.host(host);
     } finally {
       await shell(host, FREE);
     }
-    assert.equal(await guest.read(), note);
-    // The file in /tmp shows that the clone has not rebooted.
-    for (const clone of clones) await clone.run("kill $(cat /tmp/writers); sync; test -f /tmp/writers");
+    // The file in /tmp shows that the guest has not rebooted.
+    for (const each of [guest, ...clones]) await each.run("kill $(cat /tmp/writers); sync; test -f /tmp/writers");
+    assert.deepEqual([(await guest.host()).name, await guest.read()], [host.name, note]);
     assert.deepEqual(await Promise.all(clones.map((clone) => clone.read())), notes);
     await Promise.all(clones.map((clone) => clone.remove()));
     await guest.replicate();
