@@ -199,21 +199,30 @@ describe("a ring of real corosyncs", { skip: ringUnavailable() }, () => {
 test("two hosts that cannot reach each other both report it, and the third reaches both", {
   skip: ringUnavailable(),
 }, async () => {
-  // The token outlasts the test. Once it is lost, corosync forms one membership after another in this topology, and
-  // can leave queries unanswered for as long as that lasts. The links have their own timers.
-  await using ring = await makeRing({ tokenMilliseconds: 600_000 });
+  // The ring forms with a short token, because a message that is lost meanwhile delays it by that timeout.
+  await using ring = await makeRing({ tokenMilliseconds: 5000 });
   const nodes = [await ring.addNode(), await ring.addNode(), await ring.addNode()];
   for (const node of nodes) {
-    // By default, a dropped token would be resent only after a quarter of its timeout.
-    await node.configure(ring.config(1, [1, 2, 3]).replace("totem {", "totem {\n  token_retransmit: 250"));
+    await node.configure(ring.config(1, [1, 2, 3]));
     node.start();
   }
+  await untilVotes(3, ...nodes);
+  // Then the token outlasts the test. Once it is lost, corosync forms one membership after another in this topology,
+  // and can leave queries unanswered for as long as that lasts. The links have their own timers.
+  // By default, a dropped token would be resent only after a quarter of its timeout.
+  const patient = ring.config(2, [1, 2, 3]).replace("token: 5000", "token: 600000\n  token_retransmit: 250");
+  for (const node of nodes) await node.configure(patient);
+  await until("the long token", async () => {
+    const options = { timeoutMs: TIMEOUT_MS, exitCodes: [0, 1] };
+    await nodes[0].host.run("corosync-cfgtool", ["-R"], options);
+    const read = nodes.map(({ host }) => host.run("corosync-cmapctl", ["-g", "runtime.config.totem.token"], options));
+    return (await Promise.all(read)).every(({ stdout }) => / = 60\d{4}$/m.test(stdout));
+  });
   const routes = async (verb: "add" | "delete") => {
     for (const l of [0, 1])
       await nodes[0].host.run("ip", ["route", verb, "blackhole", `10.9.${l}.3`], { timeoutMs: TIMEOUT_MS });
   };
   const onBothLinks = (...byNode: number[][]) => byNode.map((ids) => [ids, ids]);
-  await untilVotes(3, ...nodes);
   await untilUnreached(nodes, onBothLinks([], [], []));
   await routes("add");
   await untilUnreached(nodes, onBothLinks([3], [], [1]));
