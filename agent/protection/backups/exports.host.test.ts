@@ -46,7 +46,7 @@ test("an export expires only when no policy keeps it, and only in its own cluste
     cluster: day === 1 ? "other" : "c1",
   }));
   const expired = (...retentions) => {
-    const policies = retentions.map((retention) => ({ spec: { retention, timeZone: "UTC" } }));
+    const policies = retentions.map((retention) => ({ metadata: {}, spec: { retention, timeZone: "UTC" } }));
     return expiredExports(stored, "c1", policies, 5 * DAY_MS).map(({ id }) => id);
   };
   assert.deepEqual(expired({ last: 1 }), [2, 3]);
