@@ -8,7 +8,7 @@ import { CONFIG_MODULE, standInFor } from "../lib/kube/index.ts";
 
 const root = dirname(import.meta.dirname);
 /** The libraries to bundle: those that most plugin commands load. Others would only slow down every start. */
-const BUNDLED = /^(@kubernetes\/client-node|commander|js-yaml|picocolors|pino|prom-client)(\/|$)/;
+const BUNDLED = /^(@exodus\/bytes|@kubernetes\/client-node|commander|js-yaml|picocolors|pino|prom-client)(\/|$)/;
 
 interface Cache {
   readonly folder: string;

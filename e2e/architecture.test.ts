@@ -87,7 +87,7 @@ describe("the architecture rules", () => {
         only: [
           /^lib\/kube\//,
           /^crds\/index\.ts$/,
-          /^lib\/(backoff|errors|clock|live-set|log|named|recent-map|remote-clock|timestamp)\.ts$/,
+          /^lib\/(backoff|errors|clock|live-set|log|named|recent-map|remote-clock|text|timestamp)\.ts$/,
           /^node:/,
           /^(@kubernetes\/client-node(\/dist\/config\.js)?|js-yaml|prom-client\/lib\/\w+\.js|ws)$/,
         ],
@@ -135,7 +135,7 @@ describe("the architecture rules", () => {
         only: [
           /^agent\/(?!keeper\/)/,
           /^(crds|lib\/kube|agent\/keeper|controllers\/relay|lib\/corosync\/(conf|key))\/index\.ts$/,
-          /^lib\/(errors|clock|log|memo|named|networks|recent-map|remote-clock|trust-roots)\.ts$/,
+          /^lib\/(errors|clock|log|memo|named|networks|recent-map|remote-clock|text|trust-roots)\.ts$/,
           /^node:/,
           /^(@peculiar\/x509|ajv|fast-xml-parser|koffi|reflect-metadata)$/,
         ],

@@ -1,8 +1,10 @@
 /** Reads and merges kubeconfig files by kubectl's rules, which @kubernetes/client-node does not follow. */
+
 import { readFileSync } from "node:fs";
 import { dirname, resolve, sep } from "node:path";
 import { loadAll, YAML11_SCHEMA, YAMLException } from "js-yaml";
 import { QuorateError } from "../errors.ts";
+import { decodeText } from "../text.ts";
 import { KubeConfig } from "./kubeconfig.ts";
 
 /** The selected kubeconfig context, with its cluster and user. */
@@ -53,9 +55,7 @@ export function mergeFiles(files: readonly string[]): Merged {
 }
 
 function addFile(merged: Merged, file: string): void {
-  const bytes = readFileSync(file);
-  // Detect UTF-16 by its byte order mark: a kubeconfig saved with `>` in Windows PowerShell has that encoding.
-  const text = new TextDecoder({ 255: "utf-16le", 254: "utf-16be" }[bytes[0] ?? 0]).decode(bytes);
+  const text = decodeText(readFileSync(file));
   const document = mappingOf(loadAll(text, { schema: YAML11_SCHEMA, json: true })[0], "its content");
   if ((document.kind || "Config") !== "Config") throw new Error("its kind is not Config");
   const current = nameOf(document["current-context"], "current-context");

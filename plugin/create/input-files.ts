@@ -1,6 +1,8 @@
 /** Reads and validates SSH keys, cloud-init user data and passwords from the user's files. */
+
 import type { Readable } from "node:stream";
 import { cloudConfigOf } from "../../crds/index.ts";
+import { decodeUnicode } from "../../lib/text.ts";
 import { usageError } from "../shared/failures.ts";
 
 const MAX_BYTES = 256 << 10;
@@ -23,13 +25,9 @@ export async function readText(input: Readable, name: string): Promise<string> {
     throw usageError(`${name} cannot be read: ${(error as Error).message}`);
   }
   if (length > MAX_BYTES) throw usageError(`${name} is larger than ${MAX_BYTES >> 10} KiB; is it the right file?`);
-  const bytes = Buffer.concat(chunks);
-  const encoding = { fffe: "utf-16le", feff: "utf-16be" }[bytes.toString("hex", 0, 2)] ?? "utf-8";
-  try {
-    return new TextDecoder(encoding, { fatal: true }).decode(bytes).replace(/\r\n?/g, "\n");
-  } catch {
-    throw usageError(`${name} is not text; save it as UTF-8`);
-  }
+  const text = decodeUnicode(Buffer.concat(chunks));
+  if (text === undefined) throw usageError(`${name} is not text; save it as UTF-8`);
+  return text.replace(/\r\n?/g, "\n");
 }
 
 /**

@@ -1,6 +1,8 @@
 /** Reads configuration files, accepting the common encodings and line endings. */
+
 import { readFile, stat } from "node:fs/promises";
 import { classify, QuorateError } from "../../lib/errors.ts";
+import { decodeText } from "../../lib/text.ts";
 
 /** The maximum size of a configuration file, which is also the limit in Proxmox VE's cluster file system. */
 export const MAX_FILE_BYTES = 1 << 20;
@@ -26,17 +28,7 @@ export function unreadable(path: string): (cause: unknown) => never {
   };
 }
 
-/** Decodes UTF-8, UTF-16 or Windows-1252 to text with LF line endings and no byte order mark. */
+/** The text of a file, with LF line endings. */
 export function textOf(bytes: Buffer): string {
-  const encoding = { fffe: "utf-16le", feff: "utf-16be" }[bytes.toString("hex", 0, 2)];
-  const text = encoding === undefined ? utf8OrLatin(bytes) : new TextDecoder(encoding).decode(bytes);
-  return text.replaceAll(/\r\n?/g, "\n");
-}
-
-export function utf8OrLatin(bytes: Buffer): string {
-  try {
-    return new TextDecoder("utf-8", { fatal: true }).decode(bytes);
-  } catch {
-    return new TextDecoder("windows-1252").decode(bytes);
-  }
+  return decodeText(bytes).replaceAll(/\r\n?/g, "\n");
 }

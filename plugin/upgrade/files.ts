@@ -1,8 +1,10 @@
 /** Rewrites manifest files in place, replacing the field names of earlier releases with the current ones. */
+
 import { chmodSync, globSync, readFileSync, realpathSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { buffer } from "node:stream/consumers";
 import { QuorateError } from "../../lib/errors.ts";
+import { markedEncoding } from "../../lib/text.ts";
 import type { Edit } from "./names.ts";
 import { upgradeText } from "./text.ts";
 
@@ -72,11 +74,10 @@ function filesIn(path: string): string[] {
 
 /** Renames the outdated fields in one manifest file, preserving its encoding and all other bytes. */
 function convert(file: string, bytes: Buffer): ConvertedFile {
-  const mark = bytes.subarray(0, 3).toString("hex");
-  const isBigEndian = mark.startsWith("feff");
-  const isUtf16 = (isBigEndian || mark.startsWith("fffe")) && bytes.length % 2 === 0;
-  const markBytes = isUtf16 ? 2 : mark === "efbbbf" ? 3 : 0;
-  const swapped = (part: Buffer) => (isUtf16 && isBigEndian ? Buffer.from(part).swap16() : part);
+  const marked = markedEncoding(bytes);
+  const isUtf16 = marked?.startsWith("utf-16") && bytes.length % 2 === 0;
+  const markBytes = isUtf16 ? 2 : marked === "utf-8" ? 3 : 0;
+  const swapped = (part: Buffer) => (isUtf16 && marked === "utf-16be" ? Buffer.from(part).swap16() : part);
   // Only ASCII field names change, so decoding as Latin-1 preserves the bytes of UTF-8 and of any 8-bit encoding.
   const encoding = isUtf16 ? "utf16le" : "latin1";
   const { text, edits } = upgradeText(swapped(bytes.subarray(markBytes)).toString(encoding), file);

@@ -1,5 +1,7 @@
 /** Builds the files of a cloud-init NoCloud seed. They are written as JSON, so that no value can inject YAML. */
+
 import { type Guest, type GuestNetwork, instanceIdOf } from "../../../crds/index.ts";
+import { decodeUnicode } from "../../../lib/text.ts";
 import { macAddressOf, StartRefused, vmidOf } from "../drivers/index.ts";
 
 /** The size limit of all cloud-init files together, which must fit on a floppy image of 1.44 MB. */
@@ -84,12 +86,8 @@ function subnetOf({ address, gateway }: GuestNetwork, nameservers: readonly stri
 
 /** Normalizes Windows text: cloud-init ignores a file with a BOM, and CRLF breaks scripts. Keeps binary data. */
 function cleaned(data: Buffer): Buffer {
-  const encoding = data[0] === 0xff && data[1] === 0xfe ? "utf-16le" : "utf-8";
-  try {
-    return Buffer.from(new TextDecoder(encoding, { fatal: true }).decode(data).replaceAll("\r\n", "\n"));
-  } catch {
-    return data;
-  }
+  const text = decodeUnicode(data);
+  return text === undefined ? data : Buffer.from(text.replaceAll("\r\n", "\n"));
 }
 
 function json(value: object): string {

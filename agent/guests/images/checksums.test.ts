@@ -18,7 +18,8 @@ test("a checksum file is read as distributions publish it and as editors save it
     [`${OWN.toUpperCase()}  disk+v1.qcow2\n`, `sha256:${OWN}`],
   ] as const) {
     const saved = `\ufeff${text.replaceAll("\n", " \t\r\n")}`;
-    for (const file of [Buffer.from(text), Buffer.from(saved), Buffer.from(saved, "utf16le")])
+    const utf16 = Buffer.from(saved, "utf16le");
+    for (const file of [Buffer.from(text), Buffer.from(saved), utf16, Buffer.from(utf16).swap16()])
       assert.equal(digestIn(file, URL), digest, text);
   }
 });

@@ -1,4 +1,5 @@
 import { QuorateError } from "../../../lib/errors.ts";
+import { decodeText } from "../../../lib/text.ts";
 
 const HEX = "([0-9a-f]{128}|[0-9a-f]{64})";
 const GNU = new RegExp(`^${HEX}(?:\\s+\\*?(.+))?$`, "i");
@@ -10,9 +11,7 @@ const BSD = new RegExp(`^SHA2?-?(?:256|512) ?\\((.+)\\) ?= ?${HEX}$`, "i");
  * @throws QuorateError ChecksumNotFound
  */
 export function digestIn(file: Buffer, url: string): string {
-  const lines = new TextDecoder(file[0] === 0xff && file[1] === 0xfe ? "utf-16le" : "utf-8")
-    .decode(file)
-    .split(/[\r\n]+/);
+  const lines = decodeText(file).split(/[\r\n]+/);
   const entries = lines.flatMap((line) => {
     const [gnu, bsd] = [GNU.exec(line.trim()), BSD.exec(line.trim())];
     const hex = gnu?.[1] ?? bsd?.[2];

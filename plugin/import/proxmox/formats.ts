@@ -1,5 +1,5 @@
 /** Lenient parsers for the file formats in /etc/pve, as the Proxmox VE manual describes them. Pure. */
-import { utf8OrLatin } from "../files.ts";
+import { decodeText } from "../../../lib/text.ts";
 import type { Notices, SourceLocation } from "../manifests.ts";
 import { type Entry, Settings } from "./settings.ts";
 
@@ -76,7 +76,7 @@ export function linesOf(text: string): { line: number; content: string }[] {
 
 /** Decodes `%XX` escapes, leaving any other percent sign as it is. */
 export function percentDecoded(text: string): string {
-  return text.replaceAll(/(?:%[0-9a-f]{2})+/gi, (run) => utf8OrLatin(Buffer.from(run.replaceAll("%", ""), "hex")));
+  return text.replaceAll(/(?:%[0-9a-f]{2})+/gi, (run) => decodeText(Buffer.from(run.replaceAll("%", ""), "hex")));
 }
 
 /** Parses a size with a binary unit, such as `32G`. Undefined if it is invalid. */
