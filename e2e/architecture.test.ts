@@ -137,7 +137,7 @@ describe("the architecture rules", () => {
           /^(crds|lib\/kube|agent\/keeper|controllers\/relay|lib\/corosync\/(conf|key))\/index\.ts$/,
           /^lib\/(errors|clock|log|memo|named|networks|recent-map|remote-clock|text|trust-roots)\.ts$/,
           /^node:/,
-          /^(@peculiar\/x509|ajv|fast-xml-parser|koffi|reflect-metadata)$/,
+          /^(@peculiar\/x509|ajv|execa|fast-xml-parser|koffi|reflect-metadata)$/,
         ],
         because: "agents know controllers by what these write",
       },

@@ -1,5 +1,5 @@
 import type { Host } from "./host.ts";
-import { PATH } from "./run-command.ts";
+import { PATH } from "./spawn-command.ts";
 
 /**
  * A cache key for these programs' output. It changes when one of them is installed, updated or removed, and is empty if

@@ -18,3 +18,24 @@ test("a command that ends during a stall of this process has not timed out", asy
   execFileSync("sh", ["-c", untilEnded, pidFile]);
   assert.equal((await result).stdout, "done\n");
 });
+
+test("gives up on output that a process outside the command's group holds open", async () => {
+  let pid = 0;
+  const onOutput = (text: string) => {
+    pid = Number(text);
+    abort.abort();
+  };
+  const abort = new AbortController();
+  const args = ["--fork", "sh", "-c", "echo $$; exec sleep 60"];
+  const result = runCommand([], "setsid", args, { timeoutMs: 60_000, signal: abort.signal, onOutput });
+  await assert.rejects(result, { reason: "CommandAborted" });
+  assert.ok(pid > 0 && process.kill(pid));
+});
+
+test("a command may leave its input unread, and an error does not quote the input", async () => {
+  const options = { timeoutMs: 60_000, input: "secret".repeat(1 << 20) };
+  assert.equal((await runCommand([], "true", [], options)).exitCode, 0);
+  await assert.rejects(runCommand([], "false", [], options), { message: "false: exit code 1" });
+  await assert.rejects(runCommand([], "cat", ["\0"], options), { reason: "CommandFailed" });
+  await assert.rejects(runCommand([], "/", [], options), { reason: "CommandFailed", message: /EACCES/ });
+});

@@ -1,14 +1,13 @@
-import { type ChildProcess, spawn } from "node:child_process";
-import { CommandError, type RunOptions, type RunResult, type SpawnOptions } from "./host.ts";
+import { execa } from "execa";
+import type { Reason } from "../../lib/errors.ts";
+import { CommandError, type RunOptions, type RunResult } from "./host.ts";
+import { environment, type Prefix } from "./spawn-command.ts";
 
-/** The arguments prepended to each command, e.g. `nsenter …`. Empty if the agent runs directly on the host. */
-export type Prefix = readonly string[];
-
-export const PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 const TERMINATE_GRACE_MS = 2000;
 const KILL_GRACE_MS = 1000;
 /** How many event loop iterations a timeout is deferred, so that Node can notice a command that has already exited. */
 const LAST_TURNS = 5;
+const MAX_OUTPUT = 8 * 1024 * 1024;
 const TAIL_CHARACTERS = 4096;
 
 /** Runs a command to its end, without a shell. A timeout or abort kills its process group. @throws CommandError */
@@ -18,167 +17,106 @@ export async function runCommand(
   args: readonly string[],
   options: RunOptions,
 ): Promise<RunResult> {
-  const title = describe(command, args);
-  const silent = { stdout: "", stderr: "" };
-  if (options.signal?.aborted === true)
-    throw new CommandError("CommandAborted", `${title}: not started, aborted before`, silent);
-  const [file, ...rest] = [...prefix, command, ...args];
-  let child: ChildProcess;
-  try {
-    child = spawn(file ?? command, rest, {
-      cwd: "/",
-      env: environment(options.env),
-      // Use a new process group, so that termination also reaches the command's children.
-      detached: true,
-      stdio: [options.input === undefined ? "ignore" : "pipe", "pipe", "pipe"],
-    });
-  } catch (error) {
-    throw new CommandError("CommandFailed", `${title}: not started: ${error}`, silent);
-  }
-  // Ignore EPIPE: a command may exit without reading its input.
-  child.stdin?.on("error", () => {}).end(options.input);
-  const output = { ...silent };
-  const end = endAfter(child.pid, options);
-  const result = await Promise.race([outcomeOf(child, output, options), end.overdue]);
-  end.clear();
-  const lastOutput = lastLines(output.stderr) || lastLines(output.stdout);
-  if (end.cause() === "abort") throw new CommandError("CommandAborted", `${title}: aborted`, output);
-  if (end.cause() === "timeout" || result === undefined) {
-    throw new CommandError(
-      "CommandTimeout",
-      `${title}: no answer within ${options.timeoutMs} ms, ended${lastOutput && `; output: ${lastOutput}`}`,
-      output,
-    );
-  }
-  if (result.saidTooMuch) {
-    endGroup(child.pid, "SIGKILL");
-    throw new CommandError(
-      "CommandOutputTooLarge",
-      `${title}: more output than ${options.maxOutput ?? "8 Mi"} characters, ended`,
-      output,
-    );
-  }
+  const { exitCodes = [0], maxOutput = MAX_OUTPUT, timeoutMs } = options;
+  const output = { stdout: "", stderr: "" };
+  // The messages of execa are not used, because they quote all arguments and the whole output.
+  const failure = (reason: Reason, what: string, exitCode?: number) =>
+    new CommandError(reason, `${describe(command, args)}: ${what}`, { ...output, exitCode });
+  if (options.signal?.aborted === true) throw failure("CommandAborted", "not started, aborted before");
+  using deadline = deadlineOf(options);
+  const ended = execute([...prefix, command, ...args], { ...options, maxOutput, signal: deadline.signal }, output);
+  const result = await Promise.race([ended, deadline.overdue]).catch((error: unknown) => {
+    throw failure("CommandFailed", `not started: ${error}`);
+  });
+  if (deadline.signal.reason === "abort") throw failure("CommandAborted", "aborted");
+  if (deadline.signal.aborted || result === undefined)
+    throw failure("CommandTimeout", `no answer within ${timeoutMs} ms, ended${quote("; output: ", output)}`);
+  const { exitCode, signal, code, isMaxBuffer } = result;
+  if (isMaxBuffer) throw failure("CommandOutputTooLarge", `more output than ${maxOutput} characters, ended`);
   // env and nsenter exit with 127 if they cannot find the command.
-  if (result.error?.code === "ENOENT" || (prefix.length > 0 && result.exitCode === 127)) {
-    throw new CommandError(
-      "CommandNotFound",
-      `${command}: no such command on this host; install it${lastOutput && ` (${lastOutput})`}`,
-      output,
-    );
+  if (code === "ENOENT" || (prefix.length > 0 && exitCode === 127)) {
+    const message = `${command}: no such command on this host; install it${quote("; output: ", output)}`;
+    throw new CommandError("CommandNotFound", message, output);
   }
-  if (result.exitCode === undefined || !(options.exitCodes ?? [0]).includes(result.exitCode)) {
-    const how =
-      result.exitCode !== undefined
-        ? `exit code ${result.exitCode}`
-        : (result.signal ?? result.error?.message ?? "not started");
-    throw new CommandError("CommandFailed", `${title}: ${how}${lastOutput && `: ${lastOutput}`}`, {
-      ...output,
-      exitCode: result.exitCode,
-    });
-  }
-  return { ...output, exitCode: result.exitCode };
+  // A failed pipe may have cut the output short, whatever the exit code is.
+  if (exitCode === undefined || code !== undefined)
+    throw failure("CommandFailed", `${signal ?? result.originalMessage}${quote(": ", output)}`);
+  if (exitCodes.includes(exitCode)) return { ...output, exitCode };
+  throw failure("CommandFailed", `exit code ${exitCode}${quote(": ", output)}`, exitCode);
 }
 
-interface Outcome {
-  readonly exitCode?: number | undefined;
-  readonly signal?: NodeJS.Signals | null;
-  readonly error?: NodeJS.ErrnoException;
-  readonly saidTooMuch?: true;
-}
+type Output = Omit<RunResult, "exitCode">;
 
-/**
- * Collects a child's stdout and stderr in `output`. The execa library is avoided: it doubles a command's CPU time, and
- * adds about 20 MB to the agent.
- */
-function outcomeOf(
-  child: ChildProcess,
-  output: Omit<RunResult, "exitCode">,
-  { maxOutput = 8 * 1024 * 1024, onOutput }: RunOptions,
-): Promise<Outcome> {
-  return new Promise((resolve) => {
-    for (const name of ["stdout", "stderr"] as const)
-      child[name]
-        ?.setEncoding("utf8")
-        .on("error", (error) => resolve({ error }))
-        .on("data", (text: string) => {
-          output[name] += text;
-          onOutput?.(text);
-          if (onOutput !== undefined) output[name] = output[name].slice(-TAIL_CHARACTERS);
-          if (output[name].length <= maxOutput) return;
-          child[name]?.destroy();
-          resolve({ saidTooMuch: true });
-        });
-    child.on("error", (error) => resolve({ error }));
-    child.on("close", (code, signal) => resolve({ exitCode: code ?? undefined, signal }));
-  });
-}
-
-/** Starts a command for streaming. The caller must handle its `error` event, and end the process. */
-export function spawnCommand(
-  prefix: Prefix,
-  command: string,
-  args: readonly string[],
-  options: SpawnOptions,
-): ChildProcess {
-  const [file, ...rest] = [...prefix, command, ...args];
-  return spawn(file ?? command, rest, {
+/** Runs the command, and fills `output`. With `onOutput`, it keeps only the tails. */
+async function execute(
+  [file = "", ...args]: readonly string[],
+  { env, input, onOutput, maxOutput, signal }: RunOptions & { maxOutput: number; signal: AbortSignal },
+  output: Output,
+) {
+  const child = execa(file, args, {
     cwd: "/",
-    env: environment(options.env),
-    stdio: options.stdio,
-    ...(options.signal === undefined ? {} : { signal: options.signal }),
+    env: environment(env),
+    extendEnv: false,
+    ...(input === undefined ? { stdin: "ignore" } : { input }),
+    buffer: onOutput === undefined,
+    maxBuffer: maxOutput,
+    stripFinalNewline: false,
+    cancelSignal: signal,
+    killDescendants: true,
+    forceKillAfterDelay: TERMINATE_GRACE_MS,
+    // A command that changes a disk or a unit must be able to finish when the agent exits.
+    cleanup: false,
+    reject: false,
   });
+  if (onOutput !== undefined)
+    for (const name of ["stdout", "stderr"] as const)
+      child[name].setEncoding("utf8").on("data", (text: string) => {
+        onOutput(text);
+        output[name] = (output[name] + text).slice(-TAIL_CHARACTERS);
+      });
+  const result = await child;
+  output.stdout = result.stdout ?? output.stdout;
+  output.stderr = result.stderr ?? output.stderr;
+  return result;
 }
 
 /**
- * The environment of commands. The agent's own environment is not passed on: it holds tokens, and the output must not
- * depend on the locale.
+ * A signal for the timeout or the caller's abort. `overdue` resolves if the command survives even SIGKILL, as in a
+ * blocked system call, for which execa would wait forever.
  */
-function environment(extra: Readonly<Record<string, string>> | undefined): Record<string, string> {
-  return { PATH, LC_ALL: "C", HOME: "/root", ...extra };
-}
-
-/** Terminates the process group on timeout or abort. `overdue` resolves if it survives even SIGKILL. */
-function endAfter(pid: number | undefined, options: RunOptions) {
-  const timers: NodeJS.Timeout[] = [];
-  let cause: "timeout" | "abort" | undefined;
-  let giveUp: () => void = () => {};
-  const overdue = new Promise<undefined>((resolve) => {
-    giveUp = () => resolve(undefined);
-  });
+function deadlineOf({ timeoutMs, signal }: RunOptions) {
+  const controller = new AbortController();
+  const overdue = Promise.withResolvers<undefined>();
+  let giveUp: NodeJS.Timeout | undefined;
   const end = (why: "timeout" | "abort") => {
-    if (cause !== undefined) return;
-    cause = why;
-    endGroup(pid, "SIGTERM");
-    timers.push(setTimeout(() => endGroup(pid, "SIGKILL"), TERMINATE_GRACE_MS));
-    timers.push(setTimeout(giveUp, TERMINATE_GRACE_MS + KILL_GRACE_MS));
+    controller.abort(why);
+    giveUp ??= setTimeout(overdue.resolve, TERMINATE_GRACE_MS + KILL_GRACE_MS, undefined);
   };
-  const onAbort = () => end("abort");
-  // Defer the timeout: after an event loop stall, its timer fires before Node notices that the command exited in time.
-  let poll: NodeJS.Immediate | undefined;
+  // After a stall of the event loop, execa's own timeout would fail a command that has exited in time.
+  let turn: NodeJS.Immediate | undefined;
   const timeOut = (turns: number) => {
     if (turns === 0) end("timeout");
-    else poll = setImmediate(timeOut, turns - 1);
+    else turn = setImmediate(timeOut, turns - 1);
   };
-  timers.push(setTimeout(timeOut, options.timeoutMs, LAST_TURNS));
-  options.signal?.addEventListener("abort", onAbort, { once: true });
+  const timer = setTimeout(timeOut, timeoutMs, LAST_TURNS);
+  const onAbort = () => end("abort");
+  signal?.addEventListener("abort", onAbort);
   return {
-    overdue,
-    cause: () => cause,
-    clear: () => {
-      clearImmediate(poll);
-      for (const timer of timers) clearTimeout(timer);
-      options.signal?.removeEventListener("abort", onAbort);
+    signal: controller.signal,
+    overdue: overdue.promise,
+    [Symbol.dispose]() {
+      clearTimeout(timer);
+      clearImmediate(turn);
+      clearTimeout(giveUp);
+      signal?.removeEventListener("abort", onAbort);
     },
   };
 }
 
-function endGroup(pid: number | undefined, signal: NodeJS.Signals): void {
-  if (pid === undefined) return;
-  try {
-    process.kill(-pid, signal);
-  } catch {
-    // The process group has already exited.
-  }
+/** The last lines of a command's output after `lead`, or nothing if it was silent. */
+function quote(lead: string, { stdout, stderr }: Output): string {
+  const lines = lastLines(stderr) || lastLines(stdout);
+  return lines && lead + lines;
 }
 
 function describe(command: string, args: readonly string[]): string {
