@@ -3,6 +3,7 @@
  * control messages or a socket's bytes in both directions. Only the socket data of an `Insecure` migration bypasses
  * TLS.
  */
+
 import type { Socket } from "node:net";
 import { QuorateError } from "../../lib/errors.ts";
 import { only, optional, record, text } from "../runtime/index.ts";
@@ -12,6 +13,7 @@ import { endFrame } from "./frames.ts";
 import { refusal, resultIn, SILENCE_MS } from "./messages.ts";
 import { followInvitation, type PlainStreams } from "./plain-streams.ts";
 import type { Limit } from "./rate-limit.ts";
+import { VERSION } from "./version.ts";
 
 /** Tunnelled sockets may idle forever. The heartbeat on the migration's control connection detects a lost peer. */
 const NO_TIMEOUT_MS = 2 ** 30;
@@ -93,7 +95,7 @@ export class Channel {
   }
 }
 
-/** Opens a channel as the client. An older agent without channels refuses with `ProtocolError`. */
+/** Opens a channel as the client. */
 export async function openChannel(
   connection: Connection,
   requested: ChannelRequest,
@@ -101,7 +103,7 @@ export async function openChannel(
 ): Promise<Channel> {
   try {
     const bare = isInsecure && requested.stream !== undefined;
-    await connection.send({ version: 2, op: "channel", ...requested, ...(bare && { bare }) });
+    await connection.send({ version: VERSION, op: "channel", ...requested, ...(bare && { bare }) });
     const answer = await nextAnswer(connection);
     if (!bare) return new Channel(connection, undefined, limit);
     const plain = await followInvitation(connection, answer);

@@ -25,15 +25,6 @@ export {
   messageFrame,
   protocolError,
 } from "./frames.ts";
-export {
-  answerToHello,
-  commonWireFormat,
-  helloOf,
-  isOldAnswer,
-  sendsHeartbeats,
-  supportsReuse,
-  wireFormatOf,
-} from "./handshake.ts";
 export { commonName, peerNode, TLS_SETTINGS, type TlsIdentity } from "./identity.ts";
 export { Listeners } from "./listeners.ts";
 export {
@@ -81,7 +72,4 @@ export {
   syncRequest,
 } from "./sync-messages.ts";
 export { limitUnproven, UNPROVEN_LIMIT } from "./unauthenticated.ts";
-export { VERSION_1 } from "./version-1.ts";
-export { VERSION_2 } from "./version-2.ts";
-export type { WireFormat } from "./wire-format.ts";
-export { WIRE_FORMATS } from "./wire-formats.ts";
+export { answerToHello, requireVersion, VERSION } from "./version.ts";

@@ -19,13 +19,9 @@ const label = (what: string) => textThat((value) => checkedLabel(what, value) ==
 /** The schema of a node name. It is strict, because the receiver stores such names in a comma-separated list. */
 const node = textThat((value) => value === ANY_NODE || /^[a-z0-9]([-a-z0-9.]{0,61}[a-z0-9])?$/.test(value));
 
-/**
- * Identifies a volume between agents, by its Guest's uid and its name in the Guest's spec. `vmid` serves protocol
- * version 1, whose requests may lack the uid.
- */
+/** Identifies a volume between agents, by its Guest's uid and its name in the Guest's spec. */
 const volume = record({
   guest: optional(uid),
-  vmid: optional(number),
   volume: label("volume name"),
   storage: label("storage name"),
 });
@@ -49,9 +45,7 @@ const operation = record({ op: text });
 
 /** The schemas of replication requests between agents. Requests are sequential; a failed one ends the connection. */
 const REQUESTS = {
-  /**
-   * Asks for the volumes' snapshots and state. `recent` allows a cached answer after a receive; old agents ignore it.
-   */
+  /** Asks for the volumes' snapshots and state. `recent` allows a cached answer after a receive. */
   describe: record({ volumes: list(volume), recent: optional(only(true)) }),
   receive: record({
     job: text,
@@ -70,20 +64,20 @@ const REQUESTS = {
     }),
     marks: optional(list(mark)),
     stamp: optional(stamp),
-    /** Requests an unencrypted stream: see `plain-streams.ts`. Older agents ignore this, and receive over TLS. */
+    /** Requests an unencrypted stream: see `plain-streams.ts`. */
     bare: optional(only(true)),
     /** The sender can compress the stream: see `compression.ts`. */
     zstd: optional(only(true)),
     /** The sender supports flow control: it pauses at the byte count that the receiver reports in `upTo`. */
     paced: optional(only(true)),
   }),
-  /** Marks a copy as still current, because the guest has written nothing. Older agents lack this request. */
+  /** Marks a copy as still current, because the guest has written nothing. */
   confirm: record({ job: text, volume, snapshot: snapshotRef, stamp }),
   discard: record({ job: text, volume, versions: list(snapshotRef) }),
   "roll-back": record({ job: text, volume, to: snapshotRef }),
   /**
    * Rolls a copy back to the snapshot `to`, and keeps the newer data as a recovery point. With `unlessDuplicates`,
-   * newer snapshots of identical content are just destroyed; older agents ignore that flag.
+   * newer snapshots of identical content are just destroyed.
    */
   "branch-off": record({ job: text, volume, to: snapshotRef, unlessDuplicates: optional(boolean) }),
   "set-aside": record({ job: text, volume }),

@@ -1,7 +1,7 @@
 /** The message that agents exchange during a cluster shutdown. Request and response have the same form. */
 import { boolean, count, list, type Of, record, text } from "../runtime/index.ts";
 
-/** The channel's name. It is served without the API server too. Older agents reject it. */
+/** The channel's name. It is served without the API server too. */
 export const SHUTDOWN_CHANNEL = "cluster-shutdown";
 
 export const shutdownProgress = record({

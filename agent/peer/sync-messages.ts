@@ -1,12 +1,12 @@
 /** The request and the response with which two agents begin a session of synchronous replication. */
 import { list, number, type Of, optional, record, text } from "../runtime/index.ts";
 
-/** Synchronous replication opens a migration channel to the target's agent under this name. Older agents reject it. */
+/** Synchronous replication opens a migration channel to the target's agent under this name. */
 export const SYNC_CHANNEL = "synchronous";
 
 /**
  * Asks the target to export clones of its copy of `guest`, for the session `id`. With `completeId`, it instead states
- * that the clones of that session are complete. `id` is empty then, so that an agent of 0.2.0 refuses the request.
+ * that the clones of that session are complete, and `id` is empty.
  */
 export const syncRequest = record({
   guest: text,

@@ -139,5 +139,4 @@ test("a new machine gets only a node that can start it", () => {
   assert.match(on(all, {}, { cpuModel: "EPYC" }), /cannot run CPU model EPYC/);
   assert.equal(on(all, { cpuModel: "host" }, { cpuModel: "EPYC" }), "n1", "the spec goes before the record");
   assert.equal(on(undefined, lan), "n1");
-  assert.match(on(undefined, { firmware: "UEFI" }), /machine.firmware needs; upgrade its agent/);
 });

@@ -178,9 +178,7 @@ export function accepted(text: string, peer: ClusterPeer, local: GuestSpec | und
 /** Applies the peer's mirrored fields to the local spec, and keeps the site-specific ones. */
 export function merged(local: GuestSpec, theirs: GuestSpec): GuestSpec {
   const { machine, container, volumes = [] } = theirs;
-  // A peer with an older Quorate release does not send `hotPlug` and `freeze`, so their absence must not unset them.
-  const replaced = [...PORTABLE.machine.filter((name) => name !== "hotPlug" && name !== "freeze"), "cloudInit"];
-  const ownMachine = omitted(local.machine ?? {}, replaced);
+  const ownMachine = omitted(local.machine ?? {}, [...PORTABLE.machine, "cloudInit"]);
   const references = omitted(local.machine?.cloudInit ?? {}, PORTABLE.cloudInit);
   const cloudInit = machine?.cloudInit && { ...references, ...machine.cloudInit };
   const mergedVolume = (volume: (typeof volumes)[number]) => {

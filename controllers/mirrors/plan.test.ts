@@ -358,16 +358,11 @@ describe("a definition from the peer", () => {
     assert.deepEqual(names({ name: "old" }), ["root", "old"]);
   });
 
-  it("has freeze, which stays if an older peer does not return it", () => {
-    const machine = { ...MACHINE, freeze: "Disabled" };
-    assert.equal(here({ machine }).spec.machine.freeze, "Disabled");
-    assert.equal(merged(guest({ machine }).spec, here({}).spec).machine.freeze, "Disabled");
-  });
-
-  it("has hotPlug, which stays if an older peer does not return it", () => {
-    const machine = { ...MACHINE, hotPlug: "Enabled" };
-    assert.equal(here({ machine }).spec.machine.hotPlug, "Enabled");
-    assert.equal(merged(guest({ machine }).spec, here({}).spec).machine.hotPlug, "Enabled");
+  it("has freeze and hotPlug, which the peer can unset", () => {
+    const machine = { ...MACHINE, freeze: "Disabled", hotPlug: "Enabled" };
+    const settings = ({ machine }) => [machine.freeze, machine.hotPlug];
+    assert.deepEqual(settings(here({ machine }).spec), ["Disabled", "Enabled"]);
+    assert.deepEqual(settings(merged(guest({ machine }).spec, here({}).spec)), [undefined, undefined]);
   });
 
   it("names no Secret, image, source, node or vmid of this site", () => {

@@ -12,20 +12,13 @@ export function whyNotStartable(
   const { machine, container } = guest.spec;
   if (container !== undefined)
     return status?.containers === undefined
-      ? "reports no LXC; install lxc, or upgrade its agent"
+      ? "reports no LXC; install lxc"
       : lackingBridge(status.machines, container.networks, "container");
   if (machine === undefined) return undefined;
   const offer = status?.machines;
   const noDomain = machine.driver === "Libvirt" ? whyNoDomain(machine, metadata.name, offer) : undefined;
   if (noDomain !== undefined) return noDomain;
-  if (offer?.trunks !== true && machine.networks?.some(({ trunk }) => trunk !== undefined))
-    return "does not support machine.networks[].trunk; upgrade its agent";
-  if (offer === undefined) {
-    const field = newerField(guest, machine);
-    return (
-      field && `does not report status.machines, which ${field} needs; upgrade its agent, or wait until it has started`
-    );
-  }
+  if (offer === undefined) return undefined;
   if (offer.emulator === undefined) return "has no QEMU that works; install qemu-system-x86 or qemu-kvm";
   const firmware = machine.secureBoot === "Enabled" ? "SecureBoot" : "UEFI";
   if (machine.firmware === "UEFI" && !offer.firmware?.includes(firmware))
@@ -56,26 +49,6 @@ function whyNoDomain({ xml, nodeNames }: GuestMachine, node: string, offer?: Nod
   if (xml?.endsWith(".xml") && !xmlFiles.includes(xml) && xmlFiles.length < MOST_NAMES)
     return `has no ${xml} in /var/lib/quorate/images; put it there`;
   return undefined;
-}
-
-/** The first Guest field in use that an older agent (one that reports no `status.machines`) would silently ignore. */
-function newerField({ spec: { volumes = [] }, status }: Guest, machine: GuestMachine): string | undefined {
-  const { networks = [], cdDrives = [] } = machine;
-  const uses = {
-    "machine.firmware": machine.firmware === "UEFI",
-    "machine.tpm": machine.tpm === "Enabled",
-    "machine.operatingSystem": machine.operatingSystem === "Windows",
-    "machine.cpuModel": (machine.cpuModel ?? "host") !== "host",
-    "machine.machineType": (machine.machineType ?? "q35") !== "q35",
-    "machine.cdDrives": cdDrives.length > 0,
-    "machine.cloudInit": machine.cloudInit !== undefined,
-    "machine.networks[].model": networks.some(({ model = "VirtIO" }) => model !== "VirtIO"),
-    "machine.networks[].vlan": networks.some(({ vlan }) => vlan !== undefined),
-    "volumes[].bus": volumes.some(({ bus = "VirtIO" }) => bus !== "VirtIO"),
-    // A `status.hardware` with a UUID also pins the machine's device layout, which an older agent would ignore.
-    "status.hardware": status?.hardware?.uuid !== undefined,
-  };
-  return Object.entries(uses).find(([, isUsed]) => isUsed)?.[0];
 }
 
 /** Why the node's QEMU cannot run the machine type or CPU model, with the remedy: "has no machine type …". */

@@ -24,7 +24,7 @@ export const SYNC_REASONS = {
 
 /**
  * Returns `Guest.status.synchronous` if it describes the guest's current run and node, and is not OutOfSync. The field
- * can be left over from an earlier run, because agents of older releases do not update it.
+ * can be left over from an earlier run.
  */
 export function syncInForce(guest: Guest | undefined): SyncRecord | undefined {
   const { synchronous: record, run, reservedRun = 0, startTime, lastNodeName } = guest?.status ?? {};
@@ -60,9 +60,9 @@ export function precedesSealed(
       sealed.includedSessionIds?.includes(sessionId ?? "") === true
     );
   if (sessionId ?? includedSessionIds) return sessionId === sealed.sessionId;
-  // An interrupted transfer leaves no stamp, and neither does an agent of 0.1.0, whose snapshot may be the later one.
+  // An interrupted transfer leaves no stamp, and 0.1.0 stored none, even on a later snapshot.
   if (run === undefined) return isLast || Date.parse(dataTime) <= Date.parse(sealed.dataTime ?? "") + SEALED_LAG_MS;
-  // An agent of 0.2.0 drops the sessions from the stamps that it receives.
+  // The stamps that 0.2.0 stored name no sessions.
   return run === sealed.run && (isLast || Date.parse(dataTime) <= Date.parse(sealed.dataTime ?? ""));
 }
 

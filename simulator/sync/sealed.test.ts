@@ -239,18 +239,6 @@ if (LONG) {
     assert.deepEqual([kept, state], [[], "InSync"]);
   });
 
-  test("a target of 0.2.0, which ignores completeId, gets in sync", async () => {
-    const ignore = ({ disks: { sync } }) => {
-      const get = sync.peers.get.bind(sync.peers);
-      sync.peers.get = (node) => ({
-        ...get(node),
-        answer: (from, { guest, id }) => get(node).answer(from, { guest, id }),
-      });
-    };
-    const { start, reasons } = await observe({ 30: destroy }, 60, { acts: { 1: ignore } });
-    assert.deepEqual([start, reasons], [["node2", 0], []]);
-  });
-
   test("clones are renewed only for space, and a target without durable flushes is shown", async () => {
     const fill = ({ disks }) =>
       Object.assign(disks.sync, { usage: { freeBytes: 2 ** 30, stagedBytes: 0, warning: "sync=disabled" } });
@@ -280,7 +268,7 @@ if (LONG) {
     );
   });
 
-  test("sealed clones outrank an earlier snapshot on a node of 0.2.0", async () => {
+  test("sealed clones outrank an earlier snapshot that 0.2.0 stored", async () => {
     const strip = ({ disks }) => {
       for (const { snapshots } of disks.pool("node3").volumes.values())
         for (const { stamp } of snapshots) delete stamp.sessionId;
@@ -451,7 +439,7 @@ if (LONG) {
   });
 
   for (const synchronous of ["Continue", "Pause"])
-    test(`a rebooted target outranks a snapshot on a node of 0.2.0 (${synchronous})`, async () => {
+    test(`a rebooted target outranks a snapshot that 0.2.0 stored (${synchronous})`, async () => {
       const dropSessions = ({ disks }) => {
         for (const { snapshots } of disks.pool("node3").volumes.values())
           for (const { stamp } of snapshots) delete stamp.sessionId;

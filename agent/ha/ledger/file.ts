@@ -60,45 +60,31 @@ const LEDGER = new StateFile<StoredLedger>(
   ON_DAMAGE,
 );
 
-/**
- * Quorate 0.2.0's state file, still read and written so that downgrades are safe. It records the use of the single-use
- * annotations `mirror-ended` and `without-peer`, with which a formerly mirrored Guest may start.
- */
+/** What 0.2.0 stored instead of a ledger: the use of the single-use annotations `mirror-ended` and `without-peer`. */
 export const SPENT_RELEASES = new StateFile<{
   releases: readonly { uid: string; key: string; value: string; isSpent?: true }[];
 }>(record({ releases: list(record({ uid: text, key: text, value: longText(256 * 1024) })) }), ON_DAMAGE);
 
 /** Reads the host's records for detecting an etcd restore. @throws QuorateError StateFileDamaged, or an I/O error */
 export async function readLedger(host: Host, namespace: string): Promise<StoredLedger> {
-  const stored = await LEDGER.read(host, pathOf(namespace));
-  const former = await SPENT_RELEASES.read(host, releasesPathOf(namespace)).catch((error: unknown) => {
-    if (stored === undefined) throw error;
-  });
-  const entries = new Map(stored?.guests.map((entry) => [entry.uid, entry]));
+  return (await LEDGER.read(host, pathOf(namespace))) ?? { renewals: 0, guests: await firstEntries(host, namespace) };
+}
+
+/** The entries with which a host's ledger begins, converted from `SPENT_RELEASES`. */
+async function firstEntries(host: Host, namespace: string): Promise<LedgerEntry[]> {
+  const former = await SPENT_RELEASES.read(host, `${PATHS.mirrored}/${namespace}.releases.json`);
+  const entries = new Map<string, LedgerEntry>();
   for (const { uid, key, value, isSpent } of former?.releases ?? []) {
     const entry = entries.get(uid) ?? { uid };
     const field = isSpent ? "spent" : "releases";
     entries.set(uid, { ...entry, [field]: [...new Set(entry[field]).add(releaseName(key, value))] });
   }
-  return { renewals: 0, ...stored, guests: [...entries.values()] };
+  return [...entries.values()];
 }
 
 export async function writeLedger(host: Host, namespace: string, ledger: StoredLedger): Promise<void> {
   await host.folders.make(PATHS.ledger, 0o700);
   await LEDGER.write(host, pathOf(namespace), ledger);
-  const releases = ledger.guests.flatMap(({ uid, releases = [], spent = [] }) =>
-    [...releases, ...spent].map((name) => {
-      const [key = "", ...value] = name.split("=");
-      return { uid, key, value: value.join("="), ...(spent.includes(name) && { isSpent: true as const }) };
-    }),
-  );
-  if (releases.length === 0) return;
-  await host.folders.make(PATHS.mirrored, 0o700);
-  await SPENT_RELEASES.write(host, releasesPathOf(namespace), { releases });
-}
-
-function releasesPathOf(namespace: string): string {
-  return `${PATHS.mirrored}/${namespace}.releases.json`;
 }
 
 function pathOf(namespace: string): string {

@@ -148,18 +148,6 @@ describe("the ledger", () => {
       assert.deepEqual(ledger.withoutSpentReleases(released("2")), released("2"));
     });
 
-  it("shares spent releases with 0.2.0 through a rollback and a second upgrade", async () => {
-    const files = {};
-    await boot(files, guest({ run: 2 }), released("1"), mirrored, released("a=b"));
-    const second = { uid: "g1", key: WITHOUT_PEER_ANNOTATION, value: "a=b" };
-    assert.deepEqual(JSON.parse(files[FORMER_PATH]).releases, [second, ...releases]);
-    files[FORMER_PATH] = JSON.stringify({ releases: [{ ...second, isSpent: true }] });
-    const ledger = await boot(files);
-    for (const value of ["1", "a=b"]) assert.deepEqual(ledger.withoutSpentReleases(released(value)), guest());
-    files[FORMER_PATH] = "{";
-    assert.ok((await boot(files)).knowsLaterRun(guest()));
-  });
-
   it("detects, after a reboot, a restore that revives an unplanned Promotion", async () => {
     const files = {};
     const ledger = await boot(files);

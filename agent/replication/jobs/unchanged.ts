@@ -109,7 +109,7 @@ function confirmable(
   for (const [i, ref] of volumes.entries()) {
     const [disk, copy] = [disks[i], copies[i]];
     const last = copy?.versions.at(-1);
-    // An older agent on the target reports no stamps. It needs a new snapshot even if the guest wrote nothing.
+    // A copy without a stamp needs a new snapshot even if the guest wrote nothing.
     if (last?.stamp === undefined || last.name !== name || copy?.replicaOf !== job) return undefined;
     const at = disk?.versions.findIndex(({ id }) => id === last.id) ?? -1;
     // Do not skip the replication run if the copy lacks a snapshot taken for a GuestSnapshot, Backup or mirror.

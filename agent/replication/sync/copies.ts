@@ -46,7 +46,7 @@ export interface SyncCopy extends Session, Reading {
   readonly doubt?: "Gap" | "Reboot" | "Restore";
   /** The clones are complete and crash-consistent. */
   readonly wasInSync?: boolean;
-  /** The source stamps this session on its snapshots, and reports when the clones are complete. 0.2.0 does neither. */
+  /** The cloned snapshots name this session. Unset in a rebuilt record, and in one that 0.2.0 stored. */
   readonly isStamped?: boolean;
   /** What the clones are becoming. Persisted before that begins. */
   readonly use?: "Start" | "RecoveryPoint";

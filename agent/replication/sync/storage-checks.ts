@@ -70,9 +70,6 @@ export class StorageChecks {
       this.#mostFreeBytes = Math.max(this.#mostFreeBytes, usage.freeBytes);
       this.isOvergrown = this.#askedAt !== undefined && isOvergrown(usage, this.#mostFreeBytes);
       this.warning = usage.warning && `on ${target}, ${usage.warning}`.slice(0, 1024);
-    } catch (error) {
-      // This is the refusal of an agent of 0.2.0, which learns from the record that its clones are complete.
-      if (!classify(error).message.includes("has no new session")) throw error;
     } finally {
       limit.abort();
     }

@@ -61,7 +61,7 @@ export class Target {
   /**
    * Exports writable clones of the guest's copies over NBD, to receive its synchronous writes.
    * @param from the authenticated source node
-   * @param attached the machine's volumes. A source of 0.2.0 names none
+   * @param attached the machine's volumes
    */
   prepare(from: string, session: Session, attached: readonly string[]): Promise<SyncExport> {
     const { node, caches, replication, syncCopies, report } = this.#parts;
@@ -76,8 +76,7 @@ export class Target {
       const [address] = replication.addresses(network);
       if (address === undefined) throw new QuorateError("NetworkUnreachable", `${node} has no address in ${network}`);
       const left = await this.#check(name, caches.cluster());
-      // A source of 0.2.0 does not stamp its sessions, but it has just sent a later snapshot of the same guest run.
-      if (left) await (!left.copy.isStamped && isStillOnSource(left) ? this.#discard(name) : this.#retire(left));
+      if (left) await this.#retire(left);
       const { volumes, disks, others } = syncVolumes(this.#parts, guest);
       const isStamped = (await this.#inspect(disks)).every(({ versions }) => versions.at(-1)?.stamp?.sessionId === id);
       const excluded = volumesOf(guest).flatMap(({ name, replicate }) => (replicate ? [] : name));
@@ -183,7 +182,7 @@ export class Target {
    * @returns the copy and its Guest, or undefined if no copy remains
    */
   async #check(name: string, cluster: Cluster | undefined): Promise<Found | undefined> {
-    const { node, caches, clock, storages, syncCopies, report } = this.#parts;
+    const { caches, clock, storages, syncCopies, report } = this.#parts;
     const before = await this.#stored(name);
     if (before === undefined) return void (await this.#discard(name));
     // An interrupted start may have left a copy under a temporary name.
@@ -227,8 +226,7 @@ export class Target {
     const isNewest = guest
       ? (await this.#startOf(guest, copy)).stamp
       : wasInSync && (await this.#needed(found)).length > 0;
-    const awaitsPrepare = !copy.isStamped && record?.state === "Joining" && record.targetNodeName === node;
-    return (isNewest || awaitsPrepare) && copy.use !== "RecoveryPoint" ? found : void (await this.#retire(found));
+    return isNewest && copy.use !== "RecoveryPoint" ? found : void (await this.#retire(found));
   }
 
   /**

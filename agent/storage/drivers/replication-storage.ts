@@ -42,7 +42,7 @@ export interface ExpectedStream {
 export interface ReceiveMetadata {
   /** The replication job that maintains this copy from now on. */
   readonly job: JobId;
-  /** The uid of the owning Guest. Absent if the sender is an older agent. */
+  /** The uid of the owning Guest. */
   readonly guest?: string | undefined;
   readonly marks?: readonly CopyMark[] | undefined;
   readonly stamp?: Stamp | undefined;

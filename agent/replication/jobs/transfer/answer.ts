@@ -191,8 +191,8 @@ async function describe(
 }
 
 /** Resolves a volume in a request to its local vmid. @throws QuorateError GuestNotFound, InvalidName */
-function located({ guest, vmid, volume, storage }: WireVolume, options: ServedVolumes): VolumeRef {
-  const known = vmid ?? (guest === undefined ? undefined : options.vmidOf(guest));
+function located({ guest, volume, storage }: WireVolume, options: ServedVolumes): VolumeRef {
+  const known = guest === undefined ? undefined : options.vmidOf(guest);
   if (known === undefined)
     throw new QuorateError("GuestNotFound", `no Guest with uid ${guest ?? "(none)"} and a vmid is known here yet`);
   const ref = { vmid: known, volume, storage };

@@ -9,12 +9,9 @@ import {
   type ChannelRequest,
   Connection,
   commonName,
-  commonWireFormat,
   DEFAULT_PORT,
   followInvitation,
-  helloOf,
   IDLE_MS,
-  isOldAnswer,
   MAX_ANSWER_BYTES,
   type Operation,
   openChannel,
@@ -23,14 +20,10 @@ import {
   type Result,
   resultIn,
   SILENCE_MS,
-  sendsHeartbeats,
-  supportsReuse,
   TLS_SETTINGS,
   type TlsIdentity,
-  VERSION_1,
-  VERSION_2,
-  WIRE_FORMATS,
-  type WireFormat,
+  VERSION,
+  type WireVolume,
 } from "../../../peer/index.ts";
 import type { GuestVolume, JobId, SnapshotRef, Stamp, VolumeState } from "../../../storage/drivers/index.ts";
 import type { ReplicationTarget, VolumeStream } from "../target.ts";
@@ -55,35 +48,26 @@ export interface TransferPeer {
   readonly sharedLimit?: (address: string) => Limit | undefined;
 }
 
-/** An agent of a peer cluster. `open` returns a connection to it that needs no further version negotiation. */
+/** An agent of a peer cluster. `open` returns a connection to it. */
 export interface RemotePeer extends Pick<TransferPeer, "node" | "compression"> {
   readonly open: (signal: AbortSignal | undefined) => Promise<Connection>;
 }
 
-interface Line {
-  readonly connection: Connection;
-  readonly wireFormat: WireFormat;
-}
-
 /**
  * The client of another node's transfer server. Each call opens a connection, but calls within `session()` share one.
- * Calls throw the server's error, or `NetworkUnreachable`, `ConnectionLost` (transient), `NotAMember`,
- * `NoCommonProtocol` or `ProtocolError`.
+ * Calls throw the server's error, or `NetworkUnreachable`, `ConnectionLost` (transient), `NotAMember` or
+ * `ProtocolError`.
  */
 export class TransferClient implements ReplicationTarget {
   readonly #peer: TransferPeer | (RemotePeer & Partial<TransferPeer>);
   readonly #clock: Clock;
-  /** Whether the other agent is too old to negotiate a protocol version. Version 1 still works after its upgrade. */
-  #isOld = false;
-  /** How long the other agent may be silent before it answers a request. */
-  #silenceMs = ANSWER_WITHIN_MS;
   /** Cached, because creating a TLS context costs as much as a handshake. */
   #secureContext: SecureContext | undefined;
   #sessions = 0;
   /** The signal passed to the running `session()` call. It aborts every request made within that call. */
   #signal: AbortSignal | undefined;
   /** The connection that is kept open between the requests of one replication run. */
-  #idle: (Line & { readonly sinceMs: number }) | undefined;
+  #idle: { readonly connection: Connection; readonly sinceMs: number } | undefined;
 
   constructor(peer: TransferPeer | RemotePeer, clock: Clock = systemClock) {
     this.#peer = peer;
@@ -98,7 +82,7 @@ export class TransferClient implements ReplicationTarget {
     } finally {
       this.#sessions -= 1;
       this.#signal = undefined;
-      this.#takeIdle()?.connection.destroy();
+      this.#takeIdle()?.destroy();
     }
   }
 
@@ -129,10 +113,10 @@ export class TransferClient implements ReplicationTarget {
       paced: true,
       ...(compression === "None" ? {} : { zstd: true }),
     };
-    return this.#with(signal, async (connection, wireFormat) => {
+    return this.#with(signal, async (connection) => {
       const limit = sharedLimit?.(connection.addresses.remote);
       const mayBeBare = isInsecure && compression !== "Zstd" && (limit ?? stream.bytesPerSecond) === undefined;
-      const answer = await this.#request(connection, wireFormat, mayBeBare ? { ...request, bare: true } : request);
+      const answer = await this.#request(connection, mayBeBare ? { ...request, bare: true } : request);
       if (!mayBeBare || answer === "ready") return sendStream(connection, stream, this.#clock, limit, compression);
       const socket = await followInvitation(connection, answer, signal);
       try {
@@ -185,51 +169,34 @@ export class TransferClient implements ReplicationTarget {
   }
 
   async #ask<Op extends Operation>(request: Request & { readonly op: Op }): Promise<Result<Op>> {
-    return this.#with(this.#signal, async (connection, wireFormat) => {
-      const result = await this.#request(connection, wireFormat, request);
-      return parseResult(request.op, wireFormat.readResult(request, result));
-    });
+    const result = await this.#with(this.#signal, (connection) => this.#request(connection, request));
+    return parseResult(request.op, result);
   }
 
-  async #request(connection: Connection, wireFormat: WireFormat, request: Request): Promise<unknown> {
-    await connection.send({ version: wireFormat.version, ...wireFormat.writeRequest(request) });
+  async #request(connection: Connection, request: Request): Promise<unknown> {
+    const named =
+      request.op === "describe" ? { volumes: request.volumes.map(byGuest) } : { volume: byGuest(request.volume) };
+    await connection.send({ version: VERSION, ...request, ...named });
     return this.#answer(connection);
   }
 
   async #answer(connection: Connection): Promise<unknown> {
-    const frame = await connection.reader.next(this.#silenceMs);
+    // An agent of another site sends no heartbeats while it works on a request.
+    const frame = await connection.reader.next("open" in this.#peer ? ANSWER_WITHIN_MS : SILENCE_MS);
     if (frame.type === "message") return resultIn(frame.value);
     throw new QuorateError("ProtocolError", `node "${this.#peer.node}" answered with a stream`);
   }
 
-  async #with<T>(
-    signal: AbortSignal | undefined,
-    work: (connection: Connection, wireFormat: WireFormat) => Promise<T>,
-  ): Promise<T> {
+  async #with<T>(signal: AbortSignal | undefined, work: (connection: Connection) => Promise<T>): Promise<T> {
     let connection: Connection | undefined;
     const onAbort = () => connection?.destroy();
     signal?.addEventListener("abort", onAbort, { once: true });
     try {
       signal?.throwIfAborted();
-      const idle = this.#takeIdle();
-      connection = idle?.connection ?? (await this.#connect(signal));
-      let wireFormat = idle?.wireFormat ?? ("open" in this.#peer ? VERSION_2 : VERSION_1);
-      let mayStay = idle !== undefined || "open" in this.#peer;
-      if (!mayStay && !this.#isOld) {
-        await connection.send(helloOf(WIRE_FORMATS));
-        const answer = await this.#answer(connection);
-        wireFormat = commonWireFormat(this.#peer.node, answer, WIRE_FORMATS);
-        mayStay = supportsReuse(answer);
-        this.#silenceMs = sendsHeartbeats(answer) ? SILENCE_MS : ANSWER_WITHIN_MS;
-        this.#isOld = isOldAnswer(answer);
-        if (this.#isOld) {
-          connection.destroy();
-          connection = await this.#connect(signal);
-        }
-      }
-      const result = await work(connection, wireFormat);
-      if (mayStay && this.#sessions > 0 && this.#idle === undefined) {
-        this.#idle = { connection, wireFormat, sinceMs: this.#clock.elapsedMs() };
+      connection = this.#takeIdle() ?? (await this.#connect(signal));
+      const result = await work(connection);
+      if (this.#sessions > 0 && this.#idle === undefined) {
+        this.#idle = { connection, sinceMs: this.#clock.elapsedMs() };
         connection = undefined;
       } else await connection.finish(FINISH_WITHIN_MS);
       return result;
@@ -244,10 +211,10 @@ export class TransferClient implements ReplicationTarget {
   }
 
   /** Takes the idle connection for reuse, unless the server may be about to close it. */
-  #takeIdle(): Line | undefined {
+  #takeIdle(): Connection | undefined {
     const idle = this.#idle;
     this.#idle = undefined;
-    if (idle?.connection.isOpen && this.#clock.elapsedMs() - idle.sinceMs < IDLE_MS / 2) return idle;
+    if (idle?.connection.isOpen && this.#clock.elapsedMs() - idle.sinceMs < IDLE_MS / 2) return idle.connection;
     idle?.connection.destroy();
     return undefined;
   }
@@ -299,6 +266,11 @@ export class TransferClient implements ReplicationTarget {
       });
     });
   }
+}
+
+/** Strips the vmid, which the receiver looks up. */
+function byGuest({ guest, volume, storage }: WireVolume): WireVolume {
+  return { ...(guest === undefined ? {} : { guest }), volume, storage };
 }
 
 /** Strips a snapshot down to the fields that the protocol sends. */

@@ -17,13 +17,12 @@ import {
   type Request,
   type Result,
   refusal,
+  requireVersion,
   SHUTDOWN_CHANNEL,
   SILENCE_MS,
   serveChannel,
   TLS_SETTINGS,
   type TlsIdentity,
-  WIRE_FORMATS,
-  wireFormatOf,
 } from "../../../peer/index.ts";
 import { abortReceives, answer, type Receive, requireMember, type ServedVolumes, type Streams } from "./answer.ts";
 
@@ -135,7 +134,7 @@ async function serve(
     const refused = await requireMember(options, peer).catch(classify);
     if (refused && refused.reason !== "OutOfTouch") throw refused;
     let message = messageIn(await connection.reader.next(requestWithinMs));
-    const greeting = answerToHello(message, WIRE_FORMATS);
+    const greeting = answerToHello(message);
     if (greeting !== undefined) {
       await connection.send({ ok: true, result: greeting });
       message = messageIn(await connection.reader.next(requestWithinMs));
@@ -166,9 +165,8 @@ export async function serveRequests(
 ): Promise<void> {
   let message = first;
   do {
-    const wireFormat = wireFormatOf(message, WIRE_FORMATS);
-    const request = parseRequest(wireFormat.readRequest(message));
-    await connection.send({ ok: true, result: wireFormat.writeResult(request, await handle(request)) });
+    requireVersion(message);
+    await connection.send({ ok: true, result: await handle(parseRequest(message)) });
     message = await connection.reader.next(IDLE_MS).then(messageIn, () => undefined);
   } while (message !== undefined);
 }
