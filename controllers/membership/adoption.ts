@@ -49,7 +49,7 @@ export interface Takeover {
 
 export function judgeAdoption(input: AdoptionInput): Adoption {
   const { cluster, published } = input;
-  const { uid, namespace } = cluster.metadata;
+  const { uid } = cluster.metadata;
   // Older Quorate releases stored no Cluster uid with corosync.conf. Assume that such a file belongs to this Cluster.
   if (published !== undefined && (published.cluster === undefined || published.cluster === uid))
     return { state: "Continues" };
@@ -63,21 +63,29 @@ export function judgeAdoption(input: AdoptionInput): Adoption {
   if (foreign !== undefined) return { state: "Blocked", ...foreign };
   const configs = configsOf(input, wantedName);
   const newest = newestOf(configs, published);
-  const unheard = newest === undefined && published === undefined ? unheardMember(input, wantedName) : undefined;
-  if (unheard !== undefined) return { state: "Blocked", ...nodeSilent(unheard) };
-  if (newest === undefined) return isFree(input) ? { state: "New" } : { state: "Blocked", ...hostsNotReporting(input) };
+  if (newest === undefined) return withoutConfig(input, wantedName);
   const problem = problemOf(input, newest, configs);
   if (problem !== undefined) return { state: "Blocked", ...problem };
   const guests = adoptGuests(input);
   if ("problem" in guests) return { state: "Blocked", reason: "GuestUnclear", message: guests.problem };
+  return proposal(input, newest, guests);
+}
 
+function withoutConfig(input: AdoptionInput, clusterName: string): Adoption {
+  const unheard = input.published === undefined ? unheardMember(input, clusterName) : undefined;
+  if (unheard !== undefined) return { state: "Blocked", ...nodeSilent(unheard) };
+  return isFree(input) ? { state: "New" } : { state: "Blocked", ...hostsNotReporting(input) };
+}
+
+function proposal({ cluster, published }: AdoptionInput, newest: RunningConfig, guests: GuestsAdoption): Adoption {
+  const { uid, namespace } = cluster.metadata;
   const { config, version, isForeign = false } = newest;
   const places = guests.adopted.map(({ guest, vmid, node }) => `${guest} (${vmid ?? "no vmid"}) on ${node}`);
   const whose = isForeign
     ? "which Quorate did not make. Nothing is changed. When you consent, they load a configuration of Quorate while they run"
     : "for an object that is gone. Nothing is changed and nothing is started; its guests keep running";
   const message =
-    `the hosts run cluster "${wantedName}", version ${version}, ${whose}. This object would take over ` +
+    `the hosts run cluster "${corosyncName(cluster)}", version ${version}, ${whose}. This object would take over ` +
     `${config.nodes.map(({ name, nodeId }) => `${name} (${nodeId})`).join(", ")}, and ${places.length === 0 ? "no guests" : listed(places)}. ` +
     `${exceptions(guests)}To consent: kubectl quorate adopt -n ${namespace}`;
   return {

@@ -4,6 +4,7 @@ import {
   type Guest,
   type GuestMirror,
   type GuestMirrorStatus,
+  type Mirror,
   type MirrorSettings,
   pastMs,
 } from "../../crds/index.ts";
@@ -21,39 +22,46 @@ export function isUnselected(site: Site, record: GuestMirror, guest: Guest | und
 }
 
 export function scheduleOf(site: Site, record: GuestMirror, guest: Guest | undefined, standing: RoleState) {
-  const { phase, epoch } = standing;
-  const { peer, sent, ...was } = record.status ?? {};
+  const was = record.status ?? {};
   const mirror = mirrorOf(site, record, guest);
   const isLeft = isUnselected(site, record, guest);
-  const {
-    peerName: _peer,
-    guestNames: _names,
-    guestSelector: _selector,
-    priority: _priority,
-    ...own
-  } = mirror?.spec ?? {};
-  const found =
-    mirror === undefined ? ((isLeft ? undefined : peer?.settings) ?? was.settings) : (own as MirrorSettings);
-  const mirrorName = mirror?.metadata.name ?? (isLeft ? undefined : peer?.mirrorName) ?? was.mirrorName;
+  const peer = isLeft ? undefined : was.peer;
+  const found = mirror ? settingsOf(mirror) : (peer?.settings ?? was.settings);
+  const mirrorName = mirror?.metadata.name ?? peer?.mirrorName ?? was.mirrorName;
   if (found === undefined) return { mirrorName };
   const { runNow: asked, ...rest } = found;
-  const request = roleOf(phase) === "Primary" && peer?.epoch === epoch ? peer.request : undefined;
-  const runNow =
-    request === undefined ? (asked?.startsWith(BEFORE_HANDOVER) ? undefined : asked) : runFor(request, was, standing);
+  const runNow = runNowOf(asked, was, standing);
   const present = { retention: was.settings?.retention, changeTime: was.retentionChangeTime };
   const delayed = mirror && delayedRetention(mirror, present, found.retention, site.wallMs);
   const kept = delayed?.retention && { retention: delayed.retention };
   const settings = { ...rest, ...kept, ...(runNow !== undefined && { runNow }), ...(isLeft && { suspend: true }) };
-  const isScheduled =
-    phase === "Active" && sent?.epoch === epoch && !settings.suspend && settings.intervalSeconds === undefined;
-  const due = isScheduled ? dueAfter(settings, pastMs(site.wallMs, sent.dataTime)) : undefined;
   return {
     mirrorName,
     settings,
     retentionChangeTime: delayed?.changeTime,
     selected: mirror !== undefined || was.selected,
-    nextSyncTime: due && "dueMs" in due && due.dueMs < Infinity ? rfc3339(due.dueMs) : undefined,
+    nextSyncTime: nextSyncTime(settings, was, standing, site.wallMs),
   };
+}
+
+function settingsOf({ spec }: Mirror): MirrorSettings {
+  const { peerName: _peer, guestNames: _names, guestSelector: _selector, priority: _priority, ...settings } = spec;
+  return settings as MirrorSettings;
+}
+
+/** The peer's planned promotion takes precedence over the user's request. */
+function runNowOf(asked: string | undefined, status: GuestMirrorStatus, standing: RoleState): string | undefined {
+  const { epoch, request } = status.peer ?? {};
+  if (request !== undefined && roleOf(standing.phase) === "Primary" && epoch === standing.epoch)
+    return runFor(request, status, standing);
+  return asked?.startsWith(BEFORE_HANDOVER) ? undefined : asked;
+}
+
+function nextSyncTime(settings: MirrorSettings, { sent }: GuestMirrorStatus, standing: RoleState, wallMs: number) {
+  if (standing.phase !== "Active" || sent?.epoch !== standing.epoch) return undefined;
+  if (settings.suspend || settings.intervalSeconds !== undefined) return undefined;
+  const due = dueAfter(settings, pastMs(wallMs, sent.dataTime));
+  return "dueMs" in due && due.dueMs < Infinity ? rfc3339(due.dueMs) : undefined;
 }
 
 /** Whether a mirror run has succeeded since the peer requested a planned promotion. */

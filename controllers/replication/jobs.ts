@@ -263,11 +263,12 @@ export const AHEAD_REQUEUE_MS = 20_000;
 /** The next run time and the condition Ready of a valid job. */
 function scheduled(
   job: ReplicationJob,
-  { vmid, source, target, schedule }: ValidJob,
+  valid: ValidJob,
   view: JobsView,
   refuse: (reason: string, message: string) => Verdict,
 ): Verdict {
   const { metadata, spec, status } = job;
+  const { vmid, source, target, schedule } = valid;
   const isAhead = isInFuture(status?.lastAttemptTime, view.wallMs);
   const failCount = isAhead ? 0 : (status?.failCount ?? 0);
   const plan = planJob(
@@ -301,10 +302,7 @@ function scheduled(
     };
     return refuse(plan.skip, messages[plan.skip]);
   }
-  // Runs due by `spec.schedule` get a per-job delay, so that jobs do not start together. Retries and first runs do not.
-  const isScheduled =
-    failCount === 0 && spec.intervalSeconds === undefined && !isAhead && status?.lastAttemptTime !== undefined;
-  const delay = isScheduled ? delayOf({ name: metadata.name, schedule, timeZone: spec.timeZone }, plan.runAt) : 0;
+  const delay = failCount === 0 && !isAhead ? spreadDelay(job, schedule, plan.runAt) : 0;
   const runAt = Math.min(plan.runAt + delay, resendTime(job, view.inventories) ?? Infinity);
   const nextSyncTime = Math.max(runAt, seconds(metadata.creationTimestamp));
   if (!isOnline(view, source)) {
@@ -319,17 +317,19 @@ function scheduled(
     const message = `${why}; it is tried again at ${rfc3339(nextSyncTime * 1000)}`;
     return { nextSyncTime, ...refuse(last?.reason ?? "RunFailed", message) };
   }
-  const warning = schedule.warnings.length > 0 ? `; ${schedule.warnings.join("; ")}` : "";
+  return { nextSyncTime, ready: asScheduled(job, valid) };
+}
+
+function asScheduled({ spec }: ReplicationJob, { source, target, schedule }: ValidJob): Verdict["ready"] {
   const turned = target === spec.targetNodeName ? "" : `, in the other direction because the guest lives on ${source}`;
-  return {
-    nextSyncTime,
-    ready: {
-      type: "Ready",
-      status: "True",
-      reason: "Scheduled",
-      message: `from ${source} to ${target}${turned}${warning}`,
-    },
-  };
+  const message = [`from ${source} to ${target}${turned}`, ...schedule.warnings].join("; ");
+  return { type: "Ready", status: "True", reason: "Scheduled", message };
+}
+
+/** Runs due by `spec.schedule` get a per-job delay, so that jobs do not start together. First runs do not. */
+function spreadDelay({ metadata, spec, status }: ReplicationJob, schedule: Schedule, runAt: number): number {
+  if (spec.intervalSeconds !== undefined || status?.lastAttemptTime === undefined) return 0;
+  return delayOf({ name: metadata.name, schedule, timeZone: spec.timeZone }, runAt);
 }
 
 /** Why the guest cannot be replicated to the target: a storage is missing, or no volume is replicable. */

@@ -83,14 +83,7 @@ export async function adoptGuest(
       "NothingToAdopt",
       `Guest "${name}" is imported from ${importedFrom}, and starts with no empty disks; for a new guest, apply one without spec.source`,
     );
-  const condition = findCondition(guest, "Ready");
-  if (condition?.reason !== "NotAdopted" && !((asNew || node !== undefined) && condition?.reason === "PlaceUnclear"))
-    throw new QuorateError(
-      "NothingToAdopt",
-      condition === undefined
-        ? `Guest "${name}" has no status yet; try again, and check that the controllers run: kubectl quorate status -n ${namespace}`
-        : `Guest "${name}" waits for something else: ${condition.message}`,
-    );
+  const question = openQuestion(guest, asNew || node !== undefined);
   if (node !== undefined) await requireDisksOn(client, guest, node);
   const decided = asNew ? startAsNew(uid) : node === undefined ? uid : adoptOn(uid, node);
   // If the user asks for new, empty disks, remove the annotation `quorate.dev/provisioned`, which forbids creating
@@ -105,8 +98,21 @@ export async function adoptGuest(
   );
   if (node !== undefined)
     return `Guest "${name}": chose the data on ${node}; see kubectl get guest ${name} -n ${namespace}`;
-  if (importedFrom !== undefined) return `Guest "${name}": you have confirmed this: ${condition.message}`;
+  if (importedFrom !== undefined) return `Guest "${name}": you have confirmed this: ${question}`;
   return `Guest "${name}" ${asNew ? "is made with disks of its own" : "uses the disks that were found"}`;
+}
+
+/** The message with which the Guest waits for an adoption. @param chooses the user names a node, or wants new disks */
+function openQuestion(guest: Guest, chooses: boolean): string {
+  const { name, namespace } = guest.metadata;
+  const condition = findCondition(guest, "Ready");
+  if (condition?.reason === "NotAdopted" || (chooses && condition?.reason === "PlaceUnclear")) return condition.message;
+  throw new QuorateError(
+    "NothingToAdopt",
+    condition === undefined
+      ? `Guest "${name}" has no status yet; try again, and check that the controllers run: kubectl quorate status -n ${namespace}`
+      : `Guest "${name}" waits for something else: ${condition.message}`,
+  );
 }
 
 async function requireDisksOn(client: Api, { metadata: { namespace = "", name } }: Guest, node: string): Promise<void> {

@@ -14,6 +14,13 @@ interface AdoptOptions extends WaitFlags {
   readonly node?: string;
 }
 
+function checkUsage(guest: string | undefined, { asNew, host, node }: AdoptOptions): void {
+  if (node !== undefined && (guest === undefined || asNew))
+    throw usageError("--node needs a guest, and excludes --as-new");
+  if (asNew && guest === undefined) throw usageError("--as-new needs a guest");
+  if (host !== undefined && guest !== undefined) throw usageError("give a guest or --host, not both");
+}
+
 export function addAdopting(top: Command): void {
   addWaitFlags(
     top
@@ -30,10 +37,7 @@ export function addAdopting(top: Command): void {
     withConnection(async (at, guest: string | undefined, options: AdoptOptions) => {
       const { client, namespace } = at;
       const { asNew, host, node } = options;
-      if (node !== undefined && (guest === undefined || asNew))
-        throw usageError("--node needs a guest, and excludes --as-new");
-      if (asNew && guest === undefined) throw usageError("--as-new needs a guest");
-      if (host !== undefined && guest !== undefined) throw usageError("give a guest or --host, not both");
+      checkUsage(guest, options);
       if (host !== undefined) print(`${await adoptHost(client, namespace, host)}\n`);
       else if (guest === undefined) {
         await awaitReports(client, namespace, waiterOf(options));

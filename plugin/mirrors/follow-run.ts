@@ -30,23 +30,29 @@ export async function followRun(at: Connection, { metadata, spec }: Mirror, flag
   const ended = new Map<string, boolean>();
   const before = new Map((await guestsOf(at, name)).map((guest) => [guest.metadata.name, guest.status]));
   const obstacleOf = lastingObstacles();
-  await waitForObject(at, { type: MIRRORS, name }, waiter, async (mirror, report) => {
-    if ((mirror.status?.observedGeneration ?? 0) < generation) return undefined;
-    const count = mirror.status?.guests ?? 0;
-    if (count === 0) throw new QuorateError("NothingSelected", `${name}: ${findCondition(mirror, "Ready")?.message}`);
-    const guests = await guestsOf(at, name);
+  /** Prints the new outcomes, and returns the guests that have none yet. */
+  const stillWaiting = (guests: readonly GuestMirror[]) => {
     for (const guest of guests.filter((each) => !ended.has(each.metadata.name))) {
       const outcome = outcomeOf(guest, spec.runNow ?? "", before.get(guest.metadata.name)) ?? obstacleOf(guest);
       if (outcome === undefined) continue;
       ended.set(guest.metadata.name, outcome.succeeded);
       waiter.printer.line(`${guest.metadata.name}: ${outcome.text}`);
     }
-    const waiting = guests.filter((guest) => !ended.has(guest.metadata.name));
+    return guests.filter((guest) => !ended.has(guest.metadata.name));
+  };
+  await waitForObject(at, { type: MIRRORS, name }, waiter, async (mirror, report) => {
+    if ((mirror.status?.observedGeneration ?? 0) < generation) return undefined;
+    const count = mirror.status?.guests ?? 0;
+    if (count === 0) throw new QuorateError("NothingSelected", `${name}: ${findCondition(mirror, "Ready")?.message}`);
+    const guests = await guestsOf(at, name);
+    const waiting = stillWaiting(guests);
     const shown = waiting.find(({ status }) => status?.transfer?.state === "Running") ?? waiting[0];
-    if (shown !== undefined) report(`${shown.metadata.name}: ${mirrorReport(shown).message ?? "not sent yet"}`);
-    const obstacle = shown === undefined && guests.length < count ? obstacleOf(mirror) : undefined;
+    if (shown !== undefined)
+      return void report(`${shown.metadata.name}: ${mirrorReport(shown).message ?? "not sent yet"}`);
+    if (guests.length >= count) return true;
+    const obstacle = obstacleOf(mirror);
     if (obstacle !== undefined) throw new QuorateError("RunFailed", `${name}: ${obstacle.text}`);
-    return (shown === undefined && guests.length >= count) || undefined;
+    return undefined;
   });
   const failed = [...ended].filter(([, succeeded]) => !succeeded).map(([guest]) => guest);
   if (failed.length > 0)

@@ -1,6 +1,7 @@
 import { type Command, InvalidArgumentError, Option } from "commander";
 import {
   CLUSTER_PEERS,
+  type ClusterPeer,
   findCondition,
   GUEST_MIRRORS,
   GUESTS,
@@ -104,17 +105,21 @@ function labelsOf(text: string): Record<string, string> {
   throw new InvalidArgumentError("write LABEL=VALUE, joined by commas. For other selectors, apply a Mirror.");
 }
 
+async function chosenPeer({ client, namespace }: Connection, name: string | undefined): Promise<ClusterPeer> {
+  const { items } = await client.list(CLUSTER_PEERS, { namespace });
+  if (items.length === 0) throw usageError(`${namespace} has no ClusterPeer; run kubectl quorate peer pair`);
+  const [peer, other] = items.filter(({ metadata }) => name === undefined || metadata.name === name);
+  if (peer !== undefined && other === undefined) return peer;
+  throw usageError(`choose a peer with --peer: ${items.map(({ metadata }) => metadata.name).join(", ")}`);
+}
+
 async function create(at: Connection, name: string, guests: readonly string[], flags: CreateFlags): Promise<void> {
   const { client, namespace } = at;
   const { selector, all, schedule, interval, bandwidth, keep } = flags;
   if ([guests.length > 0, selector, all].filter(Boolean).length !== 1)
     throw usageError("after the name of the Mirror, name the Guests, or choose them with -l or with --all");
-  const { items } = await client.list(CLUSTER_PEERS, { namespace });
-  const peers = items.map(({ metadata }) => metadata.name);
-  const peerName = flags.peer ?? (peers.length === 1 ? peers[0] : undefined);
-  if (peers.length === 0) throw usageError(`${namespace} has no ClusterPeer; run kubectl quorate peer pair`);
-  if (peerName === undefined || !peers.includes(peerName))
-    throw usageError(`choose a peer with --peer: ${peers.join(", ")}`);
+  const peer = await chosenPeer(at, flags.peer);
+  const peerName = peer.metadata.name;
   const labelSelector =
     selector &&
     Object.entries(selector)
@@ -135,7 +140,7 @@ async function create(at: Connection, name: string, guests: readonly string[], f
   };
   const mirror = await client.create(MIRRORS, { metadata: { namespace, name }, spec } as Mirror, AS_PLUGIN);
   print(`Mirror ${name} created, with the peer ${peerName}\n`);
-  const link = findCondition(items[peers.indexOf(peerName)], "Ready");
+  const link = findCondition(peer, "Ready");
   if (link?.status !== "True")
     printProblem(`warning: ${peerName} is not connected; see kubectl quorate peer -n ${namespace}`);
   if (known.size === 0) return printProblem("warning: it selects no Guest yet");

@@ -1,4 +1,11 @@
-import { GUESTS, type Guest, HA_RESOURCES, implicitResource, nodeOfDisk } from "../../../crds/index.ts";
+import {
+  GUESTS,
+  type Guest,
+  HA_RESOURCES,
+  type HAResource,
+  implicitResource,
+  nodeOfDisk,
+} from "../../../crds/index.ts";
 import { QuorateError } from "../../../lib/errors.ts";
 import type { NodeContext } from "../../context.ts";
 import type { StoppedGuests } from "../../guests/owner/index.ts";
@@ -26,13 +33,16 @@ export async function promote(
   signal: AbortSignal,
 ): Promise<string | undefined> {
   const { node, namespace, client, clock, stopped, storages } = parts;
-  const refused = (why: string) => new QuorateError("NotPromoted", why);
   if (known === undefined) throw refused("its Guest is gone; inspect it, and copy what you need");
   const { name, uid } = known.metadata;
   const { volume } = stored.volume;
   const elsewhere = () =>
     refused(
       `${name} must have run on ${node} last; move it there while it runs (kubectl quorate migrate ${name} ${node} -n ${namespace}), and stop it`,
+    );
+  const unfit = (storage: string, why: string) =>
+    refused(
+      `volume "${volume}" is on storage "${storage}", which ${why}; attach the point instead: kubectl quorate recovery-points restore ${object.metadata.name} --attach-to ${name} -n ${namespace}`,
     );
   // The lock of a guest that has left would be reported as a migration.
   if (known.status?.nodeName !== node) throw elsewhere();
@@ -44,17 +54,12 @@ export async function promote(
       throw refused(`Guest "${name}" has no volume "${volume}" any more`);
     const storage = storages.of(placed);
     if (storage?.replication === undefined || storage.recoveryPoints === undefined)
-      throw refused(
-        `volume "${volume}" is on storage "${placed}", which ${storage ? "cannot keep its present content" : `is not on ${node}`}; attach the point instead: kubectl quorate recovery-points restore ${object.metadata.name} --attach-to ${name} -n ${namespace}`,
-      );
+      throw unfit(placed, storage ? "cannot keep its present content" : `is not on ${node}`);
     await storage.replication.finishRecoveryPoint(stored.volume);
     const [state] = await storage.inspect([stored.volume]);
     if (guest.status?.nodeName !== node || nodeOfDisk(guest, volume) !== node || state?.replicaOf !== undefined)
       throw elsewhere();
-    if ((resource ?? implicitResource(guest)).spec.state === "Started")
-      throw refused(
-        `${resource ? "HA is to keep" : "Quorate is to keep"} ${name} running; first: kubectl quorate stop ${name} -n ${namespace}`,
-      );
+    requireStopRequested(guest, resource);
     return { storage, points: storage.recoveryPoints, source: await keeper.recoveryPoints.open(stored.name) };
   };
   const replace = async () => {
@@ -69,4 +74,16 @@ export async function promote(
   };
   await stopped.whileStopped(name, { name: `of recovery point ${stored.name}`, confirm: admit }, replace, signal);
   return parts.finalSync(known, signal);
+}
+
+function refused(why: string): QuorateError {
+  return new QuorateError("NotPromoted", why);
+}
+
+function requireStopRequested(guest: Guest, resource: HAResource | undefined): void {
+  if ((resource ?? implicitResource(guest)).spec.state !== "Started") return;
+  const { name, namespace } = guest.metadata;
+  throw refused(
+    `${resource ? "HA" : "Quorate"} is to keep ${name} running; first: kubectl quorate stop ${name} -n ${namespace}`,
+  );
 }

@@ -176,10 +176,6 @@ export class Source {
     const job = asked && targetOf(asked) !== node ? asked : undefined;
     const { since = now, failedAt = -Infinity } = this.#seen ?? {};
     const [isReached, isStarting] = [this.#reaches(job), locks.isHeld(this.#name, "Start")];
-    const aborted = this.#lock?.signal.aborted ? classify(this.#lock.signal.reason).message : undefined;
-    // An agent restart must not end synchronous replication. So ignore the lock for mirror promotions (`Activation`),
-    // which every mirrored guest appears to hold until the agent has loaded the GuestMirrors.
-    const busy = session && locks.isHeld(this.#name, "Activation") ? undefined : locks.whyBusy(this.#name, LOCK);
     const changeMs = caches.cluster()?.status?.timings?.membershipChange?.milliseconds ?? Infinity;
     return {
       node,
@@ -193,7 +189,7 @@ export class Source {
       sessionAgeMs: now - since,
       isOvergrown: this.#seen?.storages.isOvergrown === true,
       running: session?.hasEnded ? false : guests.running(this.#name),
-      conflict: aborted ?? busy,
+      conflict: this.#conflict(session),
       keepsLeaving: this.#leavesFor(guest) >= QUICK_LEAVES,
       hasMajority:
         corosync.quorate() &&
@@ -202,6 +198,14 @@ export class Source {
       mayJoin: isReached && now >= this.#joinAt && !isStarting,
       isTargetDown: (!isReached || this.#failedJoins > 0) && !isStarting,
     };
+  }
+
+  #conflict(session: SourceStatus | undefined): string | undefined {
+    const { locks } = this.#parts;
+    if (this.#lock?.signal.aborted) return classify(this.#lock.signal.reason).message;
+    // An agent restart must not end synchronous replication. So ignore the lock for mirror promotions (`Activation`),
+    // which every mirrored guest appears to hold until the agent has loaded the GuestMirrors.
+    return session && locks.isHeld(this.#name, "Activation") ? undefined : locks.whyBusy(this.#name, LOCK);
   }
 
   #leavesFor(guest: Guest | undefined): number {

@@ -76,29 +76,34 @@ export function sourceStep(view: SourceView): Action {
 }
 
 function nextAction(view: SourceView): Action {
-  const { node, guest, job, session, isHeld } = view;
+  const { node, guest, session, isHeld } = view;
   const record = syncInForce(guest);
   const isOwn = guest?.status?.nodeName === node;
   const isProtected = session?.state === "Joined" && record?.state === "InSync" && record.id === session.id;
   if (isHeld && !view.isDemoted && (isProtected || (session === undefined && !view.pauses))) return { type: "Resume" };
-  if (session !== undefined) {
-    if (record?.id === session.id) return isOwn ? inSession(view, session) : WAIT;
-    // Leaving would pause the guest until its Guest is adopted.
-    const canContinue = session.state !== "Broken" && view.running !== false && !view.conflict;
-    if (view.pauses && guest?.status?.nodeName === undefined && canContinue) return WAIT;
-    const { reservedRun = 0, synchronous } = guest?.status ?? {};
-    if (synchronous?.pausedAfterId === session.id) return leave("Interrupted", "leaving was interrupted", true);
-    // Detect a live migration that has not locked the guest yet: it has already raised `Guest.status.reservedRun`.
-    const isMigrating = !isHeld && reservedRun > (synchronous?.reservedRun ?? Infinity);
-    if (isMigrating || synchronous?.reason === "OtherOperation")
-      return leave("OtherOperation", "a migration has begun");
-    return leave("Interrupted", "the guest has restarted, or its record has changed");
-  }
-  if (!isOwn) return WAIT;
+  if (session === undefined) return isOwn ? withoutSession(view, guest) : WAIT;
+  if (record?.id !== session.id) return inUnrecordedSession(view, session);
+  return isOwn ? inSession(view, session) : WAIT;
+}
+
+function inUnrecordedSession(view: SourceView, session: SourceStatus): Action {
+  const { nodeName, reservedRun = 0, synchronous } = view.guest?.status ?? {};
+  // Leaving would pause the guest until its Guest is adopted.
+  const canContinue = session.state !== "Broken" && view.running !== false && !view.conflict;
+  if (view.pauses && nodeName === undefined && canContinue) return WAIT;
+  if (synchronous?.pausedAfterId === session.id) return leave("Interrupted", "leaving was interrupted", true);
+  // Detect a live migration that has not locked the guest yet: it has already raised `Guest.status.reservedRun`.
+  const isMigrating = !view.isHeld && reservedRun > (synchronous?.reservedRun ?? Infinity);
+  if (isMigrating || synchronous?.reason === "OtherOperation") return leave("OtherOperation", "a migration has begun");
+  return leave("Interrupted", "the guest has restarted, or its record has changed");
+}
+
+function withoutSession(view: SourceView, guest: Guest): Action {
+  const { node, job, isHeld } = view;
   if (job === undefined)
     return guest.status?.synchronous && guest.status.lastNodeName === node ? { type: "Clear" } : WAIT;
   if (view.running !== true) return WAIT;
-  if (record !== undefined) return leave("Interrupted", "the session on record does not exist");
+  if (syncInForce(guest) !== undefined) return leave("Interrupted", "the session on record does not exist");
   const hasCopy = job.status?.lastSyncTime !== undefined && guest.status?.lastNodeName === node;
   const isUnprotected = view.isTargetDown || (!hasCopy && (job.status?.failCount ?? 0) > 1);
   if (view.pauses && isUnprotected && !isHeld && !view.conflict) return { type: "Hold" };
@@ -108,27 +113,35 @@ function nextAction(view: SourceView): Action {
 }
 
 function inSession(view: SourceView, session: SourceStatus): Action {
-  const { guest, job, conflict, sessionAgeMs } = view;
+  const { guest, job } = view;
   const record = syncInForce(guest);
   if (job === undefined) return leave("Inactive", "no job asks for it");
   // A node cut off from the corosync majority must not set `Guest.status.synchronous` to OutOfSync: the guest may be
   // about to fail over to the synchronous copy.
   if (!view.hasMajority || guest === undefined) return WAIT;
   if (targetOf(job) !== record?.targetNodeName) return leave("Renewing", "the target has changed");
-  if (view.running === false) {
-    if (conflict !== undefined) return leave("OtherOperation", conflict);
-    // Keep `Guest.status.synchronous` InSync until the target has the stopped guest's final snapshot. Until then, only
-    // the synchronous copy protects the guest's last writes.
-    return shownReason(view) === SYNC_REASONS.complete
-      ? leave("Pending", "the guest was stopped, and joins after its start")
-      : WAIT;
-  }
-  // A run shows that the target works, and shortens the next join.
-  const afterRun = (action: Action): Action => (view.isCaughtUp ? action : { type: "Replicate" });
-  if (session.state !== "Joined") {
-    const failed = leave("TargetFailed", session.message ?? "the target does not answer");
-    return view.pauses ? afterRun(failed) : failed;
-  }
+  if (view.running === false) return afterStop(view);
+  if (session.state === "Joined") return whileJoined(view, session, guest);
+  const failed = leave("TargetFailed", session.message ?? "the target does not answer");
+  return view.pauses ? afterRun(view, failed) : failed;
+}
+
+function afterStop(view: SourceView): Action {
+  if (view.conflict !== undefined) return leave("OtherOperation", view.conflict);
+  // Keep `Guest.status.synchronous` InSync until the target has the stopped guest's final snapshot. Until then, only
+  // the synchronous copy protects the guest's last writes.
+  return shownReason(view) === SYNC_REASONS.complete
+    ? leave("Pending", "the guest was stopped, and joins after its start")
+    : WAIT;
+}
+
+/** A run shows that the target works, and shortens the next join. */
+function afterRun({ isCaughtUp }: SourceView, action: Action): Action {
+  return isCaughtUp ? action : { type: "Replicate" };
+}
+
+function whileJoined(view: SourceView, session: SourceStatus, guest: Guest): Action {
+  const { conflict, sessionAgeMs } = view;
   // A paused guest resumes first, or repeated operations could keep it paused.
   if (conflict !== undefined && !view.isHeld) return leave("OtherOperation", conflict);
   if (view.disks.some((disk) => !Object.hasOwn(session.sizes, disk)))
@@ -136,12 +149,12 @@ function inSession(view: SourceView, session: SourceStatus): Action {
   // Runs prune the snapshots that the disk has in common with the others, so its clone is useless if it returns.
   if (Object.keys(session.sizes).some((disk) => !view.disks.includes(disk)))
     return leave("OtherOperation", "a volume was removed, or is not replicated");
-  if (record.state === "Joining") return { type: "RecordInSync" };
+  if (syncInForce(guest)?.state === "Joining") return { type: "RecordInSync" };
   const grown = volumesOf(guest).find(({ name, size }) => bytesOf(size) > (session.sizes[name] ?? Infinity));
   if (grown !== undefined && (!view.keepsLeaving || sessionAgeMs > GROW_AGAIN_MS))
     return leave("OtherOperation", `volume "${grown.name}" grows`);
   if (!view.isOvergrown && shownReason(view) !== SYNC_REASONS.unconfirmed) return WAIT;
-  return afterRun(leave("Renewing", "the target gets new clones"));
+  return afterRun(view, leave("Renewing", "the target gets new clones"));
 }
 
 function shownReason({ job, sessionAgeMs }: SourceView): string | undefined {

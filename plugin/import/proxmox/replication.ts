@@ -44,6 +44,11 @@ export function replicationOf(context: Context, jobContext: JobContext): Manifes
     jobs.set(name, { kind: "ReplicationJob", name, notes, spec });
     if (spec.suspend === undefined) copied.add(ends.guest);
   }
+  warnOfUncopied(context, jobContext, copied);
+  return [...jobs.values()];
+}
+
+function warnOfUncopied(context: Context, jobContext: JobContext, copied: ReadonlySet<Guest>): void {
   for (const guest of jobContext.underHa) {
     const isLocal = (storageName: string) =>
       jobContext.storages.find(({ name }) => name === storageName)?.shared !== true;
@@ -56,7 +61,6 @@ export function replicationOf(context: Context, jobContext: JobContext): Manifes
         `${guest.name} is under HA, but cannot fail over: volume ${alone.map(({ name }) => name).join(", ")} has no copy. Replicate it, or set ifMissing: CreateEmpty if its data may be lost`,
       );
   }
-  return [...jobs.values()];
 }
 
 /** @returns the job's guest and target node, or the reason why it cannot be imported */

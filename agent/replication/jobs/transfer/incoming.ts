@@ -28,12 +28,13 @@ export function framed(
   sender: { zstd?: true; paced?: true },
   limit: Limit | undefined,
 ): Incoming {
+  const firstDueAt = limit && sender.paced ? 0 : Infinity;
   return async function* (stopped) {
     const timed = reportWaiting(stopwatch, (waits) => sender.zstd && report(connection, { waits }));
-    for (let taken = 0, dueAt = 0, frames = 1; ; frames++) {
+    for (let taken = 0, dueAt = firstDueAt, frames = 1; ; frames++) {
       // Yield regularly, so that many tiny frames do not starve the event loop.
       if (frames % FRAMES_AT_ONCE === 0) await setImmediate();
-      if (limit && sender.paced && taken >= dueAt) {
+      if (taken >= dueAt) {
         await withinStall("pacing the sender", connection.send({ upTo: taken + WINDOW_BYTES } satisfies Report));
         dueAt = taken + WINDOW_BYTES / 4;
       }
