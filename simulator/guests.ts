@@ -28,7 +28,7 @@ export class Guests {
   readonly #now: () => number;
 
   /** @param now virtual milliseconds */
-  constructor(scenario: Scenario, now: () => number = () => 0) {
+  constructor(scenario: Scenario, now: () => number) {
     this.#now = now;
     for (const [id, service] of Object.entries(scenario.services))
       this.#models.set(id, failureModel(id, service.failure_model));
@@ -189,23 +189,6 @@ export class Guests {
   move(id: string, node: string): boolean {
     const model = this.#model(id);
     return !this.#fails(this.#failedMoves, id, model.move_failures, model, node);
-  }
-
-  /** Whether the next move away from the node fails. */
-  willRefuseMove(id: string, node: string): boolean {
-    const model = this.#model(id);
-    const limited = model.only_on_node !== undefined && model.only_on_node !== node;
-    return !limited && (this.#failedMoves.get(id) ?? 0) < model.move_failures;
-  }
-
-  /** Whether the CRM treats the guest as a machine, which it migrates live. */
-  isMachine(id: string): boolean {
-    return id.startsWith("vm:");
-  }
-
-  /** Whether the guest's driver supports live migration. */
-  canMoveLive(id: string): boolean {
-    return !id.startsWith("ct:");
   }
 
   #model(id: string): FailureModel {

@@ -4,27 +4,6 @@ import { CLUSTER_NODES, HA_RESOURCES, MANAGERS } from "../crds/index.ts";
 import { applyStatus, execute, type KubeApi } from "../lib/kube/index.ts";
 import { NAMESPACE } from "./cluster-objects.ts";
 import type { InitialState } from "./scenario.ts";
-import type { SharedObjects } from "./shared-objects.ts";
-
-export function restoreState(initial: InitialState, objects: SharedObjects): void {
-  for (const [id, given] of Object.entries(initial.services)) {
-    const state = SERVICE_STATES[given.state] ?? "RequestStart";
-    const action = state === "Migrate" || state === "Relocate" ? state : "None";
-    const target = given.target === undefined ? {} : { target: given.target };
-    objects.writeService(id, {
-      state,
-      node: given.node,
-      ...target,
-      since: 0,
-      command: { uid: `initial-${id}`, action, ...target },
-      triedNodes: [],
-      relocations: 0,
-    });
-  }
-  for (const [name, state] of Object.entries(initial.nodes)) {
-    objects.writeNode(name, { state: NODE_STATES[state] ?? "Unknown", lastOnline: 0 });
-  }
-}
 
 /**
  * Writes a scenario's initial HA states to the status of HAResources and ClusterNodes, as an earlier CRM would have.

@@ -1,8 +1,5 @@
 /** Collects a simulation's output: one JSON object per event, in chronological order. */
 
-import type { LrmEvent } from "../agent/ha/lrm/step/index.ts";
-import type { HaEvent } from "../controllers/ha/step/index.ts";
-
 export interface SimEvent {
   readonly i: number;
   readonly t: number;
@@ -27,28 +24,6 @@ export class Recorder {
     this.events.push(added);
     if (added.class === "violation" && added.because === undefined) this.violation ??= added;
     this.onEvent?.(added);
-  }
-
-  addStepEvents(
-    t: number,
-    actor: "coordinator" | "agent",
-    at: string | undefined,
-    events: readonly (HaEvent | LrmEvent)[],
-  ): void {
-    for (const event of events) {
-      const { next, ...data }: Readonly<Record<string, unknown>> = event.data;
-      this.add(t, {
-        actor,
-        ...(at === undefined ? {} : { at }),
-        class: event.class,
-        kind: event.kind,
-        ...(event.subject === undefined ? {} : { subject: event.subject }),
-        ...data,
-        // biome-ignore lint/suspicious/noThenProperty: the scenario format names it so, and nothing awaits an event
-        ...(next === undefined ? {} : { then: next }),
-        ...(event.level === "info" ? {} : { level: event.level }),
-      });
-    }
   }
 }
 

@@ -8,7 +8,6 @@ export const CHOICES = {
   isolation: ["GiveUp", "RunOn", "Reset"],
   scheduler: ["basic", "static", "dynamic"],
   method: ["bruteforce", "topsis"],
-  timings: ["file", "quorate"],
   want: ["started", "stopped", "disabled", "ignored"],
   run_strategy: ["Always", "Manual"],
   migration_policy: ["LiveOnly", "Restart"],
@@ -38,7 +37,6 @@ const SCENARIO = {
     },
     steps: { type: "array" },
     step_times: { type: "array" },
-    ...choices("timings"),
   },
 };
 

@@ -105,7 +105,7 @@ export interface Scenario {
   readonly rules: readonly unknown[];
   readonly policy: {
     readonly onShutdown: "conditional" | "freeze" | "failover" | "migrate";
-    /** What a host does when it has no quorum but reaches the API server. The conformance simulator ignores it. */
+    /** What a host does when it has no quorum but reaches the API server. */
     readonly isolation: "GiveUp" | "RunOn" | "Reset";
     readonly scheduler: "basic" | "static" | "dynamic";
     readonly placeOnStart: boolean;
@@ -114,7 +114,6 @@ export interface Scenario {
   readonly defined: Readonly<Record<string, Usage>>;
   readonly measured: Readonly<Record<string, Usage>>;
   readonly initialState?: InitialState;
-  /** Cluster settings. Only the full simulator (`--timings quorate`) uses them. */
   readonly cluster: {
     readonly tokenMilliseconds: number;
     readonly watchdogTimeoutSeconds: number;
@@ -143,8 +142,6 @@ export interface Scenario {
   readonly final: { readonly services: Readonly<Record<string, Final>> };
   /** Assertions on the recorded events. */
   readonly checks: readonly Check[];
-  /** The default simulator: "quorate" runs the real components, "file" only the HA logic at fixed intervals. */
-  readonly timings: "file" | "quorate";
   /** The name of a deliberate bug to inject, from defects.ts. */
   readonly defect?: string;
   /** The random seed, which decides when caches relist and which requests are lost. Defaults to 1. */
@@ -252,7 +249,6 @@ export function parseScenario(raw: Json, source = "this"): Scenario {
     endTime: number(raw.end_time, 720),
     final: { services: object(object(raw.final).services) as Record<string, Final> },
     checks: (raw.checks as Check[] | undefined) ?? [],
-    timings: choice(raw, "timings"),
     seed: number(raw.seed, 1),
     checksSkipped: cluster.checks_skipped === true,
     ...(typeof raw.defect === "string" ? { defect: raw.defect } : {}),

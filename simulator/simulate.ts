@@ -3,19 +3,18 @@ import { writeFileSync } from "node:fs";
 import { parseArgs } from "node:util";
 import { classify, QuorateError } from "../lib/errors.ts";
 import { makeWorld } from "./make-world.ts";
-import type { SimEvent } from "./recorder.ts";
-import { simulateReference } from "./reference-world.ts";
 import { readScenario } from "./scenario.ts";
 import { timeline } from "./timeline.ts";
 
 /** The number of events per write to standard output. */
 const BATCH = 5000;
 
-const USAGE = `usage: quorate simulate FILE [--timings file|quorate] [--timeline OUT.svg]
+const USAGE = `usage: quorate simulate FILE [--timeline OUT.svg]
 
-  --timings file     rounds and delays of the scenario's reference system (default, unless the file says otherwise)
-  --timings quorate  the same world with this project's own default timings, event-driven
+Plays a scenario on the shipped code in virtual time, and prints one JSON event a line.
+
   --timeline OUT.svg writes a picture of the run too
+  --timings quorate  has no effect
 
 Exit: 0, 2 for a scenario that cannot be used, 3 when something happened that must not (events of class "violation").
 `;
@@ -26,7 +25,7 @@ export async function main(args: string[]): Promise<void> {
       args,
       allowPositionals: true,
       options: {
-        timings: { type: "string" },
+        timings: { type: "string", default: "quorate" },
         timeline: { type: "string" },
         help: { type: "boolean", short: "h" },
       },
@@ -37,12 +36,10 @@ export async function main(args: string[]): Promise<void> {
       process.exitCode = values.help === true ? 0 : 64;
       return;
     }
+    if (values.timings !== "quorate")
+      throw new QuorateError("UnknownTimings", `--timings ${values.timings} is not supported: leave the flag out`);
     const scenario = readScenario(file);
-    const timings = values.timings ?? scenario.timings;
-    if (timings !== "file" && timings !== "quorate")
-      throw new QuorateError("UnknownTimings", `--timings ${timings} is neither file nor quorate`);
-    const events: SimEvent[] =
-      timings === "quorate" ? await (await makeWorld(scenario)).run() : simulateReference(scenario);
+    const events = await (await makeWorld(scenario)).run();
     for (let i = 0; i < events.length; i += BATCH) {
       process.stdout.write(
         events

@@ -191,7 +191,7 @@ describe("the proof of a fence, as ClusterNode.status shows it", { skip }, () =>
       made.client.applyStatus(CLUSTER_NODES, { metadata, status }, { fieldManager: MANAGERS.ha, force: true });
     await apply({ state: "Fence", fence: { proofReasons: ["of an earlier version"] } });
     const before = await node(made);
-    await apply(nodeStatus(before, { state: "Online", lastOnline: 0 }, "2026-11-21T00:00:00Z", undefined));
+    await apply(nodeStatus(before, { state: "Online" }, "2026-11-21T00:00:00Z", undefined));
     assert.deepEqual([(await node(made)).status?.state, (await node(made)).status?.fence], ["Online", undefined]);
   });
 

@@ -33,7 +33,7 @@ import { zfsHoles } from "./zfs-holes.ts";
 
 const USAGE = `usage: node e2e/bench/run.ts [BENCH ...]     (default: all)
 
-  simulate-large   29 nodes x 5000 services (300 on the shipped code) with a node cut, beside the field's reference simulator
+  simulate-large   29 nodes x 300 services with a node cut
       --runs N         medians of so many runs [3]
   simulate-faults  random worlds of faults a second
       --worlds N       how many [200]

@@ -10,20 +10,12 @@ import { median } from "./statistics.ts";
 import { machine, megabytes, number, printTable } from "./table.ts";
 
 const NODES = 29;
-/**
- * Seconds that the field's reference simulator takes for the first world: a figure given to us, not measured by this file.
- */
-const REFERENCE_SECONDS = 3711;
+/** All agents run in one process, and each watches every guest, which limits the size. */
+const SERVICES = 300;
+const CUT_AT_SECONDS = 60;
+const END_SECONDS = 120;
 const CUT = "node3";
 const RUN_WITHIN_MS = 600_000;
-
-/** Timings "quorate" run the shipped agents in one process, and each watches every guest. So that world is smaller. */
-const WORLDS = [
-  { timings: "file", services: 5000, cutAt: 1200, end: 3600 },
-  { timings: "quorate", services: 300, cutAt: 60, end: 120 },
-] as const;
-
-type LargeWorld = (typeof WORLDS)[number];
 
 interface Run extends ChildResult {
   readonly seconds: number;
@@ -35,52 +27,29 @@ interface Run extends ChildResult {
 export async function simulateLarge(options: { runs: number }): Promise<void> {
   const folder = mkdtempSync(join(tmpdir(), "quorate-bench-"));
   try {
-    const rows: string[][] = [];
-    for (const world of WORLDS) {
-      const runs: Run[] = [];
-      for (let i = 0; i < options.runs; i += 1) runs.push(await simulate(folder, world));
-      rows.push(row(world, runs));
-    }
+    const runs: Run[] = [];
+    for (let i = 0; i < options.runs; i += 1) runs.push(await simulate(folder));
     printTable(
       `simulate-large: ${NODES} nodes, of which ${CUT} is cut off; ${machine()}; medians of ${options.runs}`,
-      [
-        "timings",
-        "services",
-        "virtual s",
-        "wall s",
-        "CPU s",
-        "peak MB",
-        "events",
-        "recovered",
-        "violations",
-        "reference s",
-        "reference/wall",
-      ],
-      rows,
-    );
-    console.log(
-      `\nreference s: ${REFERENCE_SECONDS} s of the field's reference simulator, as given to us: its machine and length of run are not known\nhere. Timings "file" are its rounds, "quorate" our own with more to simulate, which it has no counterpart for.`,
+      ["services", "virtual s", "wall s", "CPU s", "peak MB", "events", "recovered", "violations"],
+      [row(runs)],
     );
   } finally {
     rmSync(folder, { recursive: true, force: true });
   }
 }
 
-function row({ timings, services, end }: LargeWorld, runs: readonly Run[]): string[] {
+function row(runs: readonly Run[]): string[] {
   const of = (field: keyof Run) => median(runs.map((run) => run[field]));
   return [
-    timings,
-    String(services),
-    String(end),
+    String(SERVICES),
+    String(END_SECONDS),
     number(of("seconds")),
     number(of("cpuSeconds")),
     megabytes(of("maxRssBytes")),
     number(of("events"), 0),
-    `${of("recovered")}/${ownedByCut(services).length}`,
+    `${of("recovered")}/${ownedByCut().length}`,
     number(of("violations"), 0),
-    ...(timings === "file"
-      ? [number(REFERENCE_SECONDS, 0), `${number(REFERENCE_SECONDS / of("seconds"), 0)} x`]
-      : ["", ""]),
   ];
 }
 
@@ -88,41 +57,34 @@ const owner = (i: number): string => `node${(i % NODES) + 1}`;
 const serviceId = (i: number): string => `vm:${101 + i}`;
 const indexes = (count: number): number[] => Array.from({ length: count }, (_, i) => i);
 
-function ownedByCut(services: number): string[] {
-  return indexes(services)
+function ownedByCut(): string[] {
+  return indexes(SERVICES)
     .filter((i) => owner(i) === CUT)
     .map(serviceId);
 }
 
-function largeScenario(world: LargeWorld): object {
+function largeScenario(): object {
   const nodes = indexes(NODES).map((i) => [owner(i), { power: true, network: true }]);
-  const services = indexes(world.services).map((i) => [serviceId(i), { node: owner(i), want: "started" }]);
+  const services = indexes(SERVICES).map((i) => [serviceId(i), { node: owner(i), want: "started" }]);
   return {
     name: "large",
     description: "a node of a large cluster is cut off",
     setup: { nodes: Object.fromEntries(nodes), services: Object.fromEntries(services) },
     steps: [[], [{ op: "node.network", node: CUT, up: false }]],
-    step_times: [20, world.cutAt],
-    end_time: world.end,
+    step_times: [20, CUT_AT_SECONDS],
+    end_time: END_SECONDS,
   };
 }
 
-async function simulate(folder: string, world: LargeWorld): Promise<Run> {
+async function simulate(folder: string): Promise<Run> {
   const scenario = join(folder, "scenario.json");
-  writeFileSync(scenario, JSON.stringify(largeScenario(world)));
+  writeFileSync(scenario, JSON.stringify(largeScenario()));
   const result = join(folder, "result.json");
   const output = join(folder, "events.jsonl");
   const from = systemClock.elapsedMs();
   const ended = await execa(
     process.execPath,
-    [
-      "--disable-warning=ExperimentalWarning",
-      join(import.meta.dirname, "simulate-child.ts"),
-      result,
-      scenario,
-      "--timings",
-      world.timings,
-    ],
+    ["--disable-warning=ExperimentalWarning", join(import.meta.dirname, "simulate-child.ts"), result, scenario],
     { stdout: { file: output }, timeout: RUN_WITHIN_MS, reject: false },
   );
   // Exit code 3 means that a guest ran twice, which the table shows.
@@ -132,7 +94,7 @@ async function simulate(folder: string, world: LargeWorld): Promise<Run> {
     .trimEnd()
     .split("\n")
     .map((line) => JSON.parse(line) as SimEvent);
-  const moved = new Set(ownedByCut(world.services));
+  const moved = new Set(ownedByCut());
   const recovered = events.filter(
     ({ class: kind, subject = "", running_on: on, state }) =>
       kind === "final" && moved.has(subject) && state === "Started" && on !== CUT && on !== null && on !== undefined,

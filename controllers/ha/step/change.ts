@@ -40,8 +40,6 @@ export interface Change extends ChangeOutput {
   readonly bind?: string;
   /** Extra fields for the `guest.state` event that announces the state change. */
   readonly shown?: Omit<EventData["guest.state"], "from" | "to">;
-  /** Notes an attempt to move the guest off a node in maintenance, so that this `crmStep` call makes no second one. */
-  readonly leftMaintenance?: true;
   /** Also evaluate the guest's remaining state machine rules. By default, the first rule that applies is the last. */
   readonly continues?: true;
 }

@@ -289,7 +289,7 @@ test("a fence that a dead leader began for a node alone ends when the node is ba
   const frozen = started();
   const state: CrmState = {
     ...frozen,
-    nodes: { ...frozen.nodes, n1: { state: "Fence", lastOnline: 0 } },
+    nodes: { ...frozen.nodes, n1: { state: "Fence" } },
     guests: Object.fromEntries(
       Object.entries(frozen.guests).map(([id, record]) => [id, { ...record, state: "Freeze" as const }]),
     ),

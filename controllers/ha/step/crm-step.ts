@@ -18,7 +18,6 @@ import { fenceNodes, releaseLeases } from "./fence.ts";
 import { decideGuest } from "./guests.ts";
 import { followArrivals } from "./live-move.ts";
 import { followNodes, forgetNodes } from "./nodes.ts";
-import { QUORATE_POLICY } from "./policy.ts";
 import { byPriority } from "./priority.ts";
 import { rebalance } from "./rebalance.ts";
 import { takeRequest } from "./requests.ts";
@@ -37,8 +36,6 @@ import type {
 import type { World } from "./world.ts";
 
 export const DEFAULT_CRM_PARAMETERS: CrmParameters = {
-  policy: QUORATE_POLICY,
-  leastAbsence: 0,
   roundLength: 10_000,
   idleRounds: 90,
   startGrace: 10_000,
@@ -56,7 +53,7 @@ export function initialCrmState(
 ): CrmState {
   return {
     guests,
-    nodes: Object.fromEntries(Object.entries(nodes).map(([name, state]) => [name, { state, lastOnline: now }])),
+    nodes: Object.fromEntries(Object.entries(nodes).map(([name, state]) => [name, { state }])),
     ...(disarm === undefined ? {} : { disarm }),
     commandCount: 0,
     imbalancedRounds: 0,
@@ -89,7 +86,7 @@ export function crmStep(state: CrmState, view: CrmView, now: Milliseconds, param
 export function worldOf(state: CrmState, view: CrmView): World {
   const draft = new Draft(state, view, rulesOf(view).compiled, DEFAULT_CRM_PARAMETERS, 0);
   draft.recount();
-  return { ...draft, policy: draft.policy, owner: (id) => draft.owner(id) };
+  return { ...draft, owner: (id) => draft.owner(id) };
 }
 
 /**

@@ -25,7 +25,7 @@ function advance(disarm: DisarmRecord, world: World): readonly AnyChange[] {
   const isDisarming = disarm.phase === "Disarming";
   // Let guest starts and moves finish before disarming the cluster. Once the agents have been asked to disarm
   // (`agreed`), they execute no new commands, so waiting for a start or move would never end.
-  const waits = isDisarming && !(world.policy.disarmSuspendsAll && disarm.agreed);
+  const waits = isDisarming && !disarm.agreed;
   const busy = waits ? world.guests.ids.find((id) => isUnderWay(id, world)) : undefined;
   if (busy !== undefined) {
     const state = world.guests.get(busy)?.state.toLowerCase();
@@ -48,7 +48,7 @@ function isUnderWay(id: string, world: World): boolean {
   if (!record || !view || record.withoutHa) return false;
   if (UNDER_WAY.has(record.state)) return true;
   const isStarting = record.state === "Started" && !view.running && !isAnswered(id, record, world);
-  return world.policy.disarmHeedsAgents && isStarting && world.placeable.includes(record.node);
+  return isStarting && world.placeable.includes(record.node);
 }
 
 /** Whether the guest's agent has reported a result for the CRM's current command. */
@@ -57,12 +57,8 @@ function isAnswered(id: string, { command }: GuestRecord, world: World): boolean
 }
 
 /** Whether `spec.ha.disarm` has taken effect, so that the CRM decides nothing about HA guests. */
-export function isSuspended({ cluster, policy }: World): boolean {
-  return cluster.disarm !== undefined && suspends(cluster.disarm, policy.disarmSuspendsAll);
-}
-
-function suspends({ agreed, mode }: DisarmRecord, all: boolean): boolean {
-  return agreed && (mode === "Ignore" || all);
+export function isSuspended({ cluster }: World): boolean {
+  return cluster.disarm?.agreed === true;
 }
 
 /** Suspends HA for one guest without stopping it, so that its agent can close the watchdog. */
@@ -75,7 +71,7 @@ function releaseGuest(id: string, { mode, agreed }: DisarmRecord, world: World):
   // An agent keeps its watchdog armed while the CRM relies on it for a guest. Check whether the agent still needs a new
   // command that marks this guest as unprotected (`guarded: false`).
   const counts = record.guarded !== false || isAnswered(id, record, world);
-  if (world.policy.disarmHeedsAgents && counts && isReporting(record.node, world))
+  if (counts && isReporting(record.node, world))
     return [{ guest: id, events: suspended, record: { guarded: false }, reissuesCommand: true }];
   return suspended.length === 0 ? [] : [{ guest: id, events: suspended }];
 }
@@ -83,7 +79,7 @@ function releaseGuest(id: string, { mode, agreed }: DisarmRecord, world: World):
 /** Whether `spec.ha.disarm` may suspend the guest's HA (state `Freeze`). A lost node's guest must still fail over. */
 function mayFreeze({ state, node }: GuestRecord, world: World): boolean {
   if (state === "Freeze" || state === "Error" || UNDER_WAY.has(state)) return false;
-  return !world.policy.disarmHeedsAgents || isReporting(node, world);
+  return isReporting(node, world);
 }
 
 function isReporting(node: string, { view }: World): boolean {
@@ -100,9 +96,7 @@ function agentsReleased({ view }: World): boolean {
 function arm(disarm: DisarmRecord, world: World): readonly AnyChange[] {
   return [
     { events: [haEvent("command.accepted", undefined, { op: "arm" })] },
-    ...(suspends(disarm, world.policy.disarmSuspendsAll)
-      ? world.guests.ids.flatMap((id) => adoptOutsideMove(id, world))
-      : []),
+    ...(disarm.agreed ? world.guests.ids.flatMap((id) => adoptOutsideMove(id, world)) : []),
     { cluster: { disarm: undefined }, events: [haEvent("disarm.ended", undefined, {})] },
   ];
 }
@@ -115,7 +109,7 @@ function adoptOutsideMove(id: string, world: World): readonly GuestChange[] {
   const record = world.guests.get(id);
   const view = named(world.view.guests, id);
   if (!record || !view || record.withoutHa || view.owner === record.node) return [];
-  if (world.policy.disarmHeedsAgents && !view.running) return [];
+  if (!view.running) return [];
   const { owner } = view;
   const moved = haEvent("guest.relocated-outside", id, { node: record.node, target: owner });
   return [{ guest: id, events: [moved], record: { node: owner }, reissuesCommand: true }];

@@ -5,7 +5,6 @@ import { answerOf, guards } from "./answers.ts";
 import { type Adoption, type AnyChange, type Change, recordAfter } from "./change.ts";
 import { haEvent } from "./events.ts";
 import { leavingNodes } from "./nodes.ts";
-import type { CrmPolicy } from "./policy.ts";
 import { Records } from "./records.ts";
 import type { CompiledRules } from "./rules.ts";
 import type {
@@ -39,7 +38,6 @@ export class Draft implements World {
   readonly leavingSince: Readonly<Record<string, Milliseconds>>;
   loads: Usage;
   armed: ReadonlySet<string> = new Set();
-  readonly leftMaintenance = new Set<string>();
   /** Guest -> its newly decided node, not yet written to `Guest.status.nodeName`. */
   readonly bound = new Map<string, string>();
   readonly effects: CrmEffect[] = [];
@@ -66,10 +64,6 @@ export class Draft implements World {
     this.leavingSince = leavingNodes(view, state.leavingSince, now);
     this.loads = new Usage(view, []);
     this.#commandCount = state.commandCount;
-  }
-
-  get policy(): CrmPolicy {
-    return this.parameters.policy;
   }
 
   owner(id: string): string | undefined {
@@ -142,9 +136,8 @@ export class Draft implements World {
   #changeGuest(id: string, change: Change): void {
     const old = this.guests.get(id);
     if (!old) return;
-    const { to, record: fields, bind, reissuesCommand, leftMaintenance } = change;
+    const { to, record: fields, bind, reissuesCommand } = change;
     if (bind !== undefined && named(this.view.guests, id)?.owner !== undefined) this.bound.set(id, bind);
-    if (leftMaintenance) this.leftMaintenance.add(id);
     if (to === undefined && fields === undefined && !reissuesCommand) return;
     const after = recordAfter(old, change, this.now);
     const isCommanded = to !== undefined || reissuesCommand;
@@ -174,7 +167,7 @@ export class Draft implements World {
       this.nodes.delete(name);
       return;
     }
-    const record: NodeRecord = { state: "Unknown", lastOnline: this.now, ...old, ...change };
+    const record: NodeRecord = { state: "Unknown", ...old, ...change };
     this.nodes.set(name, record);
     if (old !== undefined && record.state !== old.state)
       this.events.push(haEvent("node.state", name, { from: old.state, to: record.state }));

@@ -47,10 +47,10 @@ function changedNodes(before: CrmState, { nodes }: Draft): CrmEffect[] {
 }
 
 /** The writes of `Guest.status.nodeName`, one for each guest whose node has changed. */
-function bindings({ bound, view, policy, guests }: Draft): CrmEffect[] {
+function bindings({ bound, view, guests }: Draft): CrmEffect[] {
   return [...bound].flatMap(([guest, node]) => {
     const { owner: from, withoutHa, forcedTo } = named(view.guests, guest) ?? {};
-    if (from === undefined || (node === from && policy.heedsBindings)) return [];
+    if (from === undefined || node === from) return [];
     const starts = withoutHa && guests.get(guest)?.state === "Started" && ({ starts: true } as const);
     const forced = withoutHa && forcedTo !== undefined && ({ forced: true } as const);
     return [{ type: "setNodeOwner", guest, node, from, ...starts, ...forced }];

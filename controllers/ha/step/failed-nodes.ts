@@ -17,8 +17,7 @@ export function returnBackoffFrom(now: Milliseconds, failures: number, nodes: re
 }
 
 /** The backoff after a failed start or a crash on the guest's node. The retries of one start count as one failure. */
-export function nextReturnBackoff({ returnBackoff, triedNodes, node }: GuestRecord, world: World): Backoff | undefined {
-  if (!world.policy.pausesAfterFailure) return undefined;
+export function nextReturnBackoff({ returnBackoff, triedNodes, node }: GuestRecord, world: World): Backoff {
   const { failures = 0, nodes = [] } = returnBackoff ?? {};
   const count = triedNodes.length === 0 ? failures + 1 : Math.max(1, failures);
   return returnBackoffFrom(world.now, count, [...new Set([...nodes, node])].slice(-MOST_NODES));
@@ -44,5 +43,5 @@ export function hasFailedOn(
 ): boolean {
   const recent = returnBackoff !== undefined && world.now < returnBackoff.notBefore ? returnBackoff.nodes : [];
   const hasFailed = triedNodes.includes(node) || recent.includes(node);
-  return world.policy.avoidsFailedNodes && hasFailed && node !== own && node !== target;
+  return hasFailed && node !== own && node !== target;
 }

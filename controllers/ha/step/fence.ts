@@ -35,7 +35,7 @@ export function fenceNodes(world: World): Fences {
     if (!view) continue;
     const isIdle = guests.length === 0 && world.nodes.get(name)?.state !== "Fence";
     if (isIdle && !isKnownOff(view) && !holdsUpGuest(name, world)) continue;
-    if (cameBack(view, world)) {
+    if (cameBack(view)) {
       changes.push(...cancelFence(name, guests, world));
       cancelled = true;
     } else {
@@ -100,8 +100,8 @@ function acknowledge(node: string, guests: readonly string[], world: World): Any
  * Whether to cancel a node's fencing, because it rejoined corosync before the CRM took its Lease. A power-off that was
  * already ordered may still happen. The CRM then fences the node again from the beginning.
  */
-function cameBack({ member, agentAlive, lease }: NodeView, { policy }: World): boolean {
-  return policy.cancelsFences && member && agentAlive && lease === "agent";
+function cameBack({ member, agentAlive, lease }: NodeView): boolean {
+  return member && agentAlive && lease === "agent";
 }
 
 /** Cancels the fencing of a node that is back. `guests` are its guests in state `Fence`; there may be none. */
@@ -121,7 +121,6 @@ function resumeInPlace(guest: string, on: string, world: World): GuestChange {
 
 /** Releases each fenced node's Lease once none of its guests is in state `Fence`, so that its agent can return. */
 export function releaseLeases(world: World): readonly CrmEffect[] {
-  if (!world.policy.takenLeaseKeepsNodeOut) return [];
   const held = new Set(Object.keys(world.view.nodes).filter((name) => named(world.view.nodes, name)?.lease === "crm"));
   if (held.size === 0) return [];
   for (const id of world.guests.ids) {

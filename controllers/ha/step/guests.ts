@@ -22,7 +22,7 @@ import { markHome, moveEnded, moveWhereItBelongs, startElsewhere, unblockMove, w
 import { fenceWhenKnownOff, fenceWithNode, freezeForRestart, thaw, waitForNode, whileOnline } from "./node-loss.ts";
 import { placesOf } from "./partners.ts";
 import { place } from "./placement.ts";
-import { leaveMaintainedNode, recover } from "./recovery.ts";
+import { recover } from "./recovery.ts";
 import { applyRequest } from "./requests.ts";
 import type { DecidedState, Outcome } from "./types.ts";
 import { giveUpBoundElsewhere, waitWhileElsewhere, waitWhileOnlyElsewhere } from "./whereabouts.ts";
@@ -43,10 +43,6 @@ import {
 import { isDraining, isOnline, type World } from "./world.ts";
 
 const MOVING: readonly Rule[] = [fenceWithNode, waitForNode, waitUntilItLeft, onAnswer(moveEnded)];
-
-/** Aborts the live migration of a guest that should stop, instead of waiting for the transfer. */
-const stopInsteadOfMove: Rule = (guest, world) =>
-  world.policy.movesLiveOnlyWhatRuns ? stopUnwanted(guest) : undefined;
 
 /** Aborts the relocation of a guest that leaves for the peer site. It can copy for hours before it stops the guest. */
 const stopInsteadOfCopy: Rule = (guest) =>
@@ -85,10 +81,10 @@ const RULES: Readonly<Record<DecidedState, readonly Rule[]>> = {
     whileOnline(returnToData),
     whileOnline(leaveWithoutRunning),
   ],
-  Fence: [leaveMaintainedNode], // the guest waits until its node is fenced: see fenceNodes
+  Fence: [], // the guest waits until its node is fenced: see fenceNodes
   Recovery: [recover],
   Freeze: [fenceWhenKnownOff, thaw],
-  Migrate: [fenceWithNode, waitForNode, stopInsteadOfMove, waitUntilItLeft, onAnswer(moveEnded)],
+  Migrate: [fenceWithNode, waitForNode, stopUnwanted, waitUntilItLeft, onAnswer(moveEnded)],
   Relocate: [...MOVING, stopInsteadOfCopy],
   Error: [leaveErrorWhenDisabled],
   Ignored: [],
@@ -162,11 +158,10 @@ function awaitFirstReport({ record, view }: Case): Change | undefined {
 /** With `rebalanceOnStart`, a guest that does not run yet starts on the node with the lowest load. */
 function startWhereLoadIsLow({ id, record, view }: Case, world: World): Change | undefined {
   const { rebalanceOnStart, scheduler } = world.view.policy;
-  const runs = world.policy.heedsWhatRuns && view.running;
-  if (!rebalanceOnStart || scheduler === "basic" || !isOnline(world, record.node) || runs) return undefined;
+  if (!rebalanceOnStart || scheduler === "basic" || !isOnline(world, record.node) || view.running) return undefined;
   // After a cluster boots, wait for the remaining agents, or all guests would be placed on the nodes that are up first.
   const isEarly = world.now - record.since < world.parameters.startGrace;
-  if (world.policy.startWaitsForAgents && isEarly && isAgentMissing(world)) return WAIT;
+  if (isEarly && isAgentMissing(world)) return WAIT;
   // A new Guest may name a systemd unit that is already running, so do not move it before the agent reports its state.
   if (isEarly && view.isUnreported) return WAIT;
   return placeBeforeStart({ id, record, view }, world);
@@ -175,7 +170,7 @@ function startWhereLoadIsLow({ id, record, view }: Case, world: World): Change |
 /** Chooses another node for a starting guest, so that no running guest has to move for Apart or Together. */
 function startByRules(guest: Case, world: World): Change | undefined {
   const { id, record, view } = guest;
-  if (!world.policy.apartBeforePreference || view.running || view.requested !== "Started") return undefined;
+  if (view.running || view.requested !== "Started") return undefined;
   const nodesOf = (partners: readonly string[] = []) =>
     partners.filter((one) => named(world.view.guests, one)?.running).flatMap((one) => placesOf(one, world).slice(-1));
   const breaksRule =

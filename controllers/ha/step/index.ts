@@ -34,7 +34,6 @@ export {
 } from "./lease-observations.ts";
 export { tooOldForLive } from "./live-move.ts";
 export { type NodeVerdict, place, placeInFailover } from "./placement.ts";
-export type { CrmPolicy } from "./policy.ts";
 export { REFUSALS } from "./refusals.ts";
 export { compileRules } from "./rules.ts";
 export {

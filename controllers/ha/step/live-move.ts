@@ -65,7 +65,7 @@ export function waitsForTarget({ record, view }: Case): boolean {
 export function whyNotLive({ record, view }: Case, target: string, world: World): string | undefined {
   if (!view.canMoveLive) return "only machines move while they run";
   if (view.migrationPolicy === "Restart") return "its migrationPolicy is Restart";
-  if (world.policy.movesLiveOnlyWhatRuns && (!view.running || record.state === "Stopped")) return "it does not run";
+  if (!view.running || record.state === "Stopped") return "it does not run";
   if (view.isLimitedByPause) return WOULD_WRITE_ALONE;
   return tooOldForLive([record.node, target], world.view);
 }

@@ -13,6 +13,8 @@ import { place } from "./placement.ts";
 import type { DecidedState, GuestRecord, HaEvent, MoveMode, Outcome } from "./types.ts";
 import { canGuard, isDraining, type World } from "./world.ts";
 
+type Backoff = NonNullable<GuestRecord["moveBackoff"]>;
+
 interface Move {
   readonly target: string;
   readonly mode: MoveMode;
@@ -52,14 +54,13 @@ export function moveWhereItBelongs(guest: Case, world: World): Change | undefine
   if (named(world.view.nodes, record.node)?.agentAlive === false) return undefined; // no agent is there to move it
   if (isDraining(world, record.node) === false) return undefined;
   const { moveBackoff, home } = record;
-  if (world.policy.pausesAfterFailure && moveBackoff && world.now < moveBackoff.notBefore) return undefined;
+  if (moveBackoff && world.now < moveBackoff.notBefore) return undefined;
   const { node: target } = place(id, record, "stay", world);
   if (target === undefined || target === record.node) return undefined;
   const obstacle = mustNotRestart(guest) ? whyNotLive(guest, target, world) : undefined;
   if (obstacle !== undefined) return blockMove(guest, target, obstacle);
-  const fields = target === home && !world.policy.homeOutlastsFailedMove ? { home: undefined } : {};
   const cause = world.nodes.get(record.node)?.state === "Maintenance" ? "maintenance" : "placement";
-  const change = move(guest, { target, mode: modeOf(guest, target, world), cause }, fields);
+  const change = move(guest, { target, mode: modeOf(guest, target, world), cause });
   if (target !== home) return change;
   const returns = haEvent("guest.move.back", id, { target, cause: "maintenance-end" });
   return { ...change, events: [returns, ...(change.events ?? [])] };
@@ -82,7 +83,7 @@ export function waitUntilItLeft({ id, record, view }: Case, world: World): Chang
   // source, so that the CRM fences that node, which clears the list.
   if (named(world.view.nodes, record.node)?.lastGuests?.has(id) === true) return WAIT;
   const arrives = view.requested === "Started" && answerOf(record, view.result)?.outcome === "Ok";
-  if (!arrives || !world.policy.heedsWhatRuns) return undefined;
+  if (!arrives) return undefined;
   const elsewhere = (view.runsOn ?? []).filter((node) => node !== target);
   if (elsewhere.length === 0) return undefined;
   if (!world.newRound) return WAIT;
@@ -151,9 +152,8 @@ function blockedByAgent(guest: Case): Change {
   return blockMove(guest, target, why);
 }
 
-function failedMove(id: string, backoff: GuestRecord["moveBackoff"], world: World): HaEvent[] {
+function failedMove(id: string, backoff: Backoff, world: World): HaEvent[] {
   const failed = haEvent("guest.failed", id, { what: "move", code: 1 });
-  if (!backoff) return [failed];
   const seconds = (backoff.notBefore - world.now) / 1000;
   return [failed, haEvent("guest.move.postponed", id, { failures: backoff.failures, seconds })];
 }
@@ -222,11 +222,10 @@ export function forwardNewerCopy(
 }
 
 /** Exponential backoff: the delay starts at `first` ms, and doubles with each failure, up to 32 times `first`. */
-function pause(failures: number, first: number, { now }: Pick<World, "now">): { failures: number; notBefore: number } {
+function pause(failures: number, first: number, { now }: Pick<World, "now">): Backoff {
   return { failures, notBefore: now + backoffMs(failures, { baseMs: first, maxMs: 32 * first }) };
 }
 
-function nextMove({ moveBackoff }: GuestRecord, world: World): GuestRecord["moveBackoff"] {
-  if (!world.policy.pausesAfterFailure) return undefined;
+function nextMove({ moveBackoff }: GuestRecord, world: World): Backoff {
   return pause((moveBackoff?.failures ?? 0) + 1, world.parameters.moveRetryDelay, world);
 }

@@ -26,7 +26,7 @@ function waitForProof({ id, record: { node } }: Case, world: World): Change {
 /** Whether fencing the node proves the guest stopped: an armed watchdog guards it, or it is known to have ended. */
 function isGuarded(guest: Case, world: World): boolean {
   const { record, view } = guest;
-  if (!world.policy.guardedGuestsOnly || record.guarded === true || world.armed.has(record.node)) return true;
+  if (record.guarded === true || world.armed.has(record.node)) return true;
   const answer = answerOf(record, view.result);
   return (answer !== undefined && guards(answer)) || isKnownGone(guest, world) || isUnlisted(guest, world);
 }

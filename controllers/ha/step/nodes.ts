@@ -4,7 +4,7 @@ import type { NodeChange } from "./change.ts";
 import type { CrmView, Milliseconds, NodeState, NodeView } from "./types.ts";
 import type { World } from "./world.ts";
 
-/** Updates the state of every node. A new node starts as Unknown, with `lastOnline` set to the current time. */
+/** Updates the state of every node. A new node starts as Unknown. */
 export function followNodes(world: World): readonly NodeChange[] {
   const changes = Object.keys(world.view.nodes)
     .sort()
@@ -20,11 +20,10 @@ function followNode(node: string, world: World): NodeChange[] {
   const view = named(world.view.nodes, node);
   if (!view) return [];
   const known = world.nodes.get(node);
-  const changes: NodeChange[] = [];
-  if (view.member || !known) changes.push({ node, record: { lastOnline: world.now } });
+  const changes: NodeChange[] = known ? [] : [{ node, record: { state: "Unknown" } }];
   // A node may pass through several states at once, such as Online and then Maintenance. Each gets its own event.
   let state = known?.state ?? "Unknown";
-  for (let next = stateAfter(state, view, world); next !== state; next = stateAfter(state, view, world)) {
+  for (let next = stateAfter(state, view); next !== state; next = stateAfter(state, view)) {
     const returns = state === "Unknown" && known?.fencedAt !== undefined;
     changes.push({ node, record: { state: next, ...(returns && { returnedAt: world.now }) } });
     state = next;
@@ -32,13 +31,13 @@ function followNode(node: string, world: World): NodeChange[] {
   return changes;
 }
 
-function stateAfter(state: NodeState, view: NodeView, { policy }: World): NodeState {
+function stateAfter(state: NodeState, view: NodeView): NodeState {
   if (!view.member) return state === "Online" || state === "Gone" ? "Unknown" : state;
-  const isHeld = policy.takenLeaseKeepsNodeOut && view.lease === "crm";
+  const isHeld = view.lease === "crm";
   if (state === "Unknown" || state === "Gone") return isHeld || view.memberInDoubt ? state : "Online";
   if (state === "Online") return view.agentMode === "Maintenance" ? "Maintenance" : state;
   // Only a live agent can report the end of maintenance. A node whose agent is down stays in Maintenance.
-  const isReported = view.agentMode !== "Maintenance" && (view.agentAlive || !policy.lastReportStays);
+  const isReported = view.agentMode !== "Maintenance" && view.agentAlive;
   return state === "Maintenance" && isReported ? "Online" : state;
 }
 

@@ -15,7 +15,7 @@ export function placesOf(id: string, world: World): readonly string[] {
 
 /** Excludes nodes with a guest that an HARule keeps apart from this one. A moving guest occupies both its nodes. */
 export function keepApart(id: string, candidates: readonly string[], world: World): readonly string[] {
-  const set = world.policy.apartHoldsForSets ? (world.rules.together.get(id) ?? []) : [];
+  const set = world.rules.together.get(id) ?? [];
   const partners = [id, ...set].flatMap((member) => world.rules.apart.get(member) ?? []);
   const taken = new Set(partners.flatMap((partner) => placesOf(partner, world)));
   return taken.size === 0 ? candidates : candidates.filter((node) => !taken.has(node));
@@ -24,14 +24,14 @@ export function keepApart(id: string, candidates: readonly string[], world: Worl
 /** Whether a guest that is kept apart from this one is moving off the node, so that this one need not move too. */
 export function isLeftByPartner(id: string, node: string, world: World): boolean {
   const leaves = ([from, to]: readonly string[]) => from === node && to !== undefined;
-  const partners = world.policy.apartBeforePreference ? (world.rules.apart.get(id) ?? []) : [];
+  const partners = world.rules.apart.get(id) ?? [];
   return partners.some((partner) => leaves(placesOf(partner, world)));
 }
 
 /** The guests that are kept together with this one. A running guest follows a failed partner only once that runs. */
 export function partnersOf(id: string, isRunning: boolean, world: World): readonly string[] {
   const partners = world.rules.together.get(id) ?? [];
-  if (!isRunning || !world.policy.avoidsFailedNodes) return partners;
+  if (!isRunning) return partners;
   return partners.filter((partner) => {
     const record = world.guests.get(partner);
     return record?.triedNodes.length === 0 || (record?.state === "Started" && isDone(record));

@@ -89,8 +89,7 @@ function choose(id: string, record: Placed, purpose: Purpose, world: World): str
     if (fitting.includes(current)) return current;
     if (fitting.length === 1) return fitting[0];
   }
-  const retries = world.policy.avoidsFailedNodes ? usable : (newest[0]?.nodes ?? []);
-  if (purpose === "retry" && retries.every((node) => triedNodes.includes(node))) return current;
+  if (purpose === "retry" && usable.every((node) => triedNodes.includes(node))) return current;
   const candidates = keepTogether(partners, preferred, world);
   if (purpose !== "retry" && home !== undefined && candidates.includes(home)) return home;
   if (mayStay && candidates.includes(current)) return current;
@@ -122,7 +121,7 @@ function shortlist(id: string, record: Placed, purpose: Purpose, world: World): 
     .map(({ priority, nodes }) => ({ priority, nodes: nodes.filter(isNewest) }))
     .filter(({ nodes }) => nodes.length > 0);
   // Keep lower-priority nodes as a fallback, so the guest still starts if anti-affinity excludes all preferred ones.
-  const classes = (world.policy.apartBeforePreference ? newest : newest.slice(0, 1)).map(({ nodes }) => open(nodes));
+  const classes = newest.map(({ nodes }) => open(nodes));
   // Among nodes with the newest data, prefer any other node to an avoided one of higher priority.
   const welcome = classes.map((nodes) => nodes.filter((node) => whyAvoided(record, node, world) === undefined));
   const partners = partnersOf(id, purpose === "stay", world);

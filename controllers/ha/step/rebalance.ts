@@ -44,7 +44,7 @@ export function rebalance(world: World): readonly AnyChange[] {
   if (imbalancedRounds < autoRebalance.holdRounds) return stays;
   const moves = allowedMoves(autoRebalance.method, world);
   // Move a guest by stop and start only if no live migration reduces the load imbalance by `margin`.
-  const best = (world.policy.balanceSettles ? [moves.filter(({ isLive }) => isLive), moves] : [moves])
+  const best = [moves.filter(({ isLive }) => isLive), moves]
     .map((some) => bestMove(some, autoRebalance.method))
     .find((move) => move !== undefined && before - move.imbalance >= autoRebalance.margin * before);
   if (best === undefined) return stays;
@@ -67,8 +67,8 @@ function isAnyMoving({ guests }: World): boolean {
   });
 }
 
-function followsMeasuredLoads({ policy, view }: World): boolean {
-  return policy.balanceSettles && view.policy.scheduler === "dynamic";
+function followsMeasuredLoads({ view }: World): boolean {
+  return view.policy.scheduler === "dynamic";
 }
 
 /** Whether rebalancing must wait, because the nodes' load reports may not reflect a recent guest start or move yet. */
@@ -80,7 +80,7 @@ function awaitsLoads(world: World): boolean {
 
 /** Whether the guest is exempt from rebalancing because of a recent failed start, failed move or rebalancing. */
 function rests({ returnBackoff, moveBackoff, balancedAt = -Infinity }: GuestRecord, world: World): boolean {
-  const pauses = world.policy.balanceSettles ? [returnBackoff, moveBackoff] : [returnBackoff];
+  const pauses = [returnBackoff, moveBackoff];
   if (pauses.some((pause) => pause !== undefined && world.now < pause.notBefore)) return true;
   return followsMeasuredLoads(world) && world.now - balancedAt < REST_AFTER_BALANCE;
 }

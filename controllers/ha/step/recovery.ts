@@ -12,21 +12,6 @@ import type { CrmEffect, DecidedState, HaEvent } from "./types.ts";
 import { canGuard, isLost, isOnline, type World } from "./world.ts";
 
 /**
- * Used only by the simulator, to emulate another HA manager: moves a guest off a node that was lost during maintenance,
- * without fencing the node.
- */
-export function leaveMaintainedNode(guest: Case, world: World): Change | undefined {
-  const { id, record } = guest;
-  const { node, home } = record;
-  const isMaintained = world.nodes.get(node)?.state === "Maintenance";
-  if (world.policy.fenceWaitsInMaintenance || !isMaintained || world.leftMaintenance.has(id)) return undefined;
-  const { node: target } = place(id, record, "recover", world);
-  if (target === undefined) return { leftMaintenance: true };
-  const change = move(guest, { target, mode: "restart", cause: "placement" }, { home: home ?? node });
-  return { ...change, leftMaintenance: true };
-}
-
-/**
  * The values of `Guest.status.lock` that a failover removes, because the operation that set them died with the node.
  * Any other value means that the guest is incomplete, and is kept.
  */
@@ -56,7 +41,7 @@ const REPORT_GRACE = 3_000;
  */
 export function recover(guest: Case, world: World): Change | undefined {
   const { id, record, view } = guest;
-  const [running, ...others] = world.policy.heedsWhatRuns ? (view.runsOn ?? []) : [];
+  const [running, ...others] = view.runsOn ?? [];
   if (others.length > 0)
     return { events: [haEvent("guest.runs-twice", id, { nodes: [running, ...others].join(", ") })], to: "Error" };
   if (running === undefined && (view.isForked || waitsForTarget(guest))) return WAIT;
@@ -163,13 +148,12 @@ function withoutNode({ id, record, view }: Case, world: World): Change {
   if (view.requested !== "Disabled")
     return record.awaitsHolderSince === undefined ? { events } : { events, record: { awaitsHolderSince: undefined } };
   // Prefer `Guest.status.nodeName` to the CRM's state: an earlier CRM may have rebound the guest and then crashed.
-  const node = world.policy.heedsBindings ? world.owner(id) : undefined;
-  return { events, to: "Stopped", record: { node: node ?? record.node } };
+  return { events, to: "Stopped", record: { node: world.owner(id) ?? record.node } };
 }
 
 function boundElsewhere({ id, record }: Case, world: World): string | undefined {
   const owner = world.owner(id);
-  return world.policy.heedsBindings && owner !== record.node && isKnown(owner, world) ? owner : undefined;
+  return owner !== record.node && isKnown(owner, world) ? owner : undefined;
 }
 
 function isKnown(node: string | undefined, world: World): node is string {

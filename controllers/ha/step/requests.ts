@@ -92,7 +92,6 @@ function obstacleTo({ guest, target }: MoveRequest, world: World): Obstacle | un
 
 function blocks(partner: string, target: string, world: World): boolean {
   const places = placesOf(partner, world);
-  if (!world.policy.partnersOnTheWayBlock) return places[0] === target;
   const queued = world.guests.get(partner)?.queued;
   return places.includes(target) || (queued?.op === "move" && queued.target === target);
 }
@@ -135,13 +134,10 @@ function applyMove(guest: Case, request: MoveRequest, world: World): Change {
     const refused = refusal(request, "not-live", because);
     return { events: [rejected], refused, record: { queued: undefined }, continues: true };
   }
-  // With `moveClearsHome`, a guest that is moved on request does not return to the node that it left for maintenance.
-  const home = world.policy.moveClearsHome ? { home: undefined } : {};
-  const onlyWhatRuns = world.policy.movesLiveOnlyWhatRuns;
-  if (record.state === "Stopped") {
-    const to = mode === "live" && !onlyWhatRuns ? "Migrate" : "Relocate";
-    return { to, record: { ...home, target }, request: asked, shown: { node: record.node, target } };
-  }
-  const isLive = mode === "live" && (!onlyWhatRuns || because === undefined);
+  // A guest that is moved on request does not return to the node that it left for maintenance.
+  const home = { home: undefined };
+  if (record.state === "Stopped")
+    return { to: "Relocate", record: { ...home, target }, request: asked, shown: { node: record.node, target } };
+  const isLive = mode === "live" && because === undefined;
   return { ...move(guest, { target, mode: isLive ? "live" : "restart", cause: "command" }, home), request: asked };
 }

@@ -86,7 +86,7 @@ describe("after an etcd restore", () => {
     const before = waiting(record("Stopped", "n1", { withoutHa: true }));
     const boundIf = (n3) =>
       step(
-        { ...before, nodes: { ...before.nodes, n3: { state: "Fence", lastOnline: 0 } } },
+        { ...before, nodes: { ...before.nodes, n3: { state: "Fence" } } },
         view({ ...sign, guests, nodes: spoken(2000, { n3 }) }),
         15_000,
       ).effects.find(({ type }) => type === "setNodeOwner")?.node;
@@ -206,7 +206,7 @@ describe("a guest that another node reports as running", () => {
 
   test("gets the same time from the return of a fenced node", () => {
     const begun = state(record("Started", "n1"));
-    const fenced = { ...begun, nodes: { ...begun.nodes, n2: { state: "Unknown", lastOnline: 0, fencedAt: 0 } } };
+    const fenced = { ...begun, nodes: { ...begun.nodes, n2: { state: "Unknown", fencedAt: 0 } } };
     const returned = step(fenced, said(["n2"]), 60_000).state;
     assert.equal(returned.guests.web.state, "Started");
     assert.equal(step(returned, said(["n2"]), 71_000).state.guests.web.state, "Error");

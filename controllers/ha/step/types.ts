@@ -7,7 +7,6 @@
 import type { ChosenData, GuestFork, NodeData, RunRequest, WithoutHa } from "../../../crds/index.ts";
 import type { DropReason } from "./drop-reasons.ts";
 import type { EventData, EventKind } from "./event-data.ts";
-import type { CrmPolicy } from "./policy.ts";
 import type { Refusal } from "./refusals.ts";
 import type { DecidedState, DisarmMode, MoveMode, NodeState, RequestedState } from "./states.ts";
 
@@ -149,8 +148,6 @@ export interface GuestRecord {
 /** The CRM's state of one node. `state` is persisted in ClusterNode.status; the times restart with each leader. */
 export interface NodeRecord {
   readonly state: NodeState;
-  /** When this leader last saw the node as a corosync member, or else began to observe it. Not persisted. */
-  readonly lastOnline: Milliseconds;
   /** When the node was last fenced. */
   readonly fencedAt?: Milliseconds;
   /** When the node last came back online, if it was ever fenced. Not persisted. */
@@ -506,10 +503,7 @@ export interface HaEventOf<K extends EventKind> {
 }
 
 export interface CrmParameters {
-  readonly policy: CrmPolicy;
-  /** How long a node must be absent from corosync before its fence devices are used. */
-  readonly leastAbsence: Milliseconds;
-  /** The interval of the CRM's periodic work, such as load balancing. 0: at every `crmStep` call. */
+  /** The interval of the CRM's periodic work, such as load balancing. */
   readonly roundLength: Milliseconds;
   /** The CRM reports itself idle after this many periods of `roundLength` without any HA guest. */
   readonly idleRounds: number;

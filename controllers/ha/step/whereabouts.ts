@@ -11,7 +11,7 @@ const BINDING_GRACE = 10_000;
 
 /** Blocks a start while another node reports the guest running. If that persists, the guest enters Error. */
 export function waitWhileElsewhere({ id, record, view }: Case, world: World): Change | undefined {
-  if (view.requested !== "Started" || view.runsOn === undefined || !world.policy.heedsWhatRuns) return undefined;
+  if (view.requested !== "Started" || view.runsOn === undefined) return undefined;
   const { node } = record;
   const elsewhere = view.runsOn.filter((each) => each !== node);
   if (elsewhere.length === 0) return undefined;
@@ -35,14 +35,14 @@ export function waitWhileOnlyElsewhere(guest: Case, world: World): Change | unde
   const { runsOn } = view;
   if (runsOn === undefined) return undefined;
   if (!runsOn.includes(record.node)) return waitWhileElsewhere(guest, world);
-  if (runsOn.length === 1 || !world.policy.heedsWhatRuns || !world.newRound) return undefined;
+  if (runsOn.length === 1 || !world.newRound) return undefined;
   return { events: [haEvent("guest.runs-twice", id, { nodes: runsOn.join(", ") })], continues: true };
 }
 
 /** Puts the guest into Error if `Guest.status.nodeName` keeps differing from the CRM's choice, as after an edit. */
 export function giveUpBoundElsewhere({ id, record, view }: Case, world: World): Change | undefined {
   const { node, since, reboundAt } = record;
-  if (!world.policy.heedsBindings || view.owner === node || world.now - since <= BINDING_GRACE)
+  if (view.owner === node || world.now - since <= BINDING_GRACE)
     return reboundAt === undefined ? undefined : { record: { reboundAt: undefined }, continues: true };
   // An etcd restore can also change `Guest.status.nodeName`. Allow time to detect one before the guest enters Error.
   if (reboundAt === undefined && view.runsOn?.includes(node)) return { record: { reboundAt: world.now } };

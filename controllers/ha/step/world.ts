@@ -1,6 +1,5 @@
 /** The read-only context of the CRM's rules: the inputs of `crmStep`, and the decisions made so far in that call. */
 import { named } from "../../../lib/named.ts";
-import type { CrmPolicy } from "./policy.ts";
 import type { CompiledRules } from "./rules.ts";
 import type {
   CrmParameters,
@@ -18,7 +17,6 @@ export interface World {
   readonly now: Milliseconds;
   readonly view: CrmView;
   readonly parameters: CrmParameters;
-  readonly policy: CrmPolicy;
   readonly rules: CompiledRules;
   /** True once per `roundLength` (10 s by default). It paces load balancing, and warnings that would repeat. */
   readonly newRound: boolean;
@@ -38,8 +36,6 @@ export interface World {
   readonly loads: NodeLoads;
   /** Nodes whose agent reported an armed watchdog in its reply to a CRM command for a running guest. */
   readonly armed: ReadonlySet<string>;
-  /** Guests that this `crmStep` call has already tried to move off a node in maintenance. */
-  readonly leftMaintenance: ReadonlySet<string>;
   /** The node that the guest is bound to, including a new binding that is decided but not yet written. */
   owner(id: string): string | undefined;
 }
@@ -69,12 +65,8 @@ export function isLost(world: World, node: string): boolean {
   const record = world.nodes.get(node);
   const view = named(world.view.nodes, node);
   if (!record || !view) return false;
-  if (record.state === "Fence") return world.policy.fenceCoversMembers || !view.member;
-  const away = !view.member && world.now - record.lastOnline >= world.parameters.leastAbsence;
-  if (!world.policy.lostOnlyWithProof) return away;
-  if (view.lease === "crm" || view.abandoned !== undefined) return true;
-  if (view.isAwaited) return false;
-  return (!view.member && view.fence.proven) || (view.hardwareFencing && away);
+  if (record.state === "Fence" || view.lease === "crm" || view.abandoned !== undefined) return true;
+  return !view.isAwaited && !view.member && (view.fence.proven || view.hardwareFencing);
 }
 
 /**

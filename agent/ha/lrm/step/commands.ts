@@ -47,11 +47,11 @@ function planCommands(isChosen: (guest: LrmGuestView) => boolean, world: World):
     const change = planCommand({ id, guest, mayMove: moves < parameters.maxMoves }, world);
     const type = change?.effects?.[0]?.type;
     const backsOff = type === "start" && world.now < (named(world.state.held ?? {}, id)?.until ?? -Infinity);
-    if (change === undefined || backsOff || (free === 0 && needsWorker(type, world))) continue;
+    if (change === undefined || backsOff || (free === 0 && needsWorker(type))) continue;
     changes.push(change);
     if (type === undefined) continue;
     begun.push(id);
-    if (type !== "report" && needsWorker(type, world)) free -= 1;
+    if (type !== "report" && needsWorker(type)) free -= 1;
     if (type === "move") moves += 1;
   }
   return [...changes, { state: { begun } }];
@@ -139,12 +139,12 @@ function planCommand(asked: Case, world: World): Change | undefined {
   if (owner !== world.view.node) {
     // The cache may show a command before the Guest's new `status.nodeName`, as after a live migration. Wait for it.
     const mayBeBoundSoon = state === "Started" || state === "RequestStop" || running !== false;
-    if (world.policy.waitsForBinding && mayBeBoundSoon) return undefined;
+    if (mayBeBoundSoon) return undefined;
     const events = [lrmEvent("refused", id, { reason: "wrong-node" })];
     return { events, ...answer(id, command.uid, "WrongNode", world, `the guest belongs to node ${owner}`) };
   }
   // Defer a CRM command while the guest is locked, as by a backup, unless it only asks a running guest to run.
-  const isLocked = world.policy.heedsLocks && lock !== undefined && !(state === "Started" && running === true);
+  const isLocked = lock !== undefined && !(state === "Started" && running === true);
   return isLocked ? undefined : carryOut(asked, world, ended);
 }
 
@@ -167,7 +167,7 @@ function keepRunning(asked: Case, world: World, ended: Outcome | undefined): Cha
   if (running === true) return ended === undefined && isGuarded ? answer(id, command.uid, "Ok", world) : undefined;
   if (running === "unknown" || world.state.shutdownPlan === "stop" || waitsForItsTurn(id, world)) return undefined;
   // Start no guest during a host shutdown: systemd would refuse, and the failure would count against `maxRestarts`.
-  if (world.policy.guestsEndWithHost && hostGoesDown(world)) return undefined;
+  if (hostGoesDown(world)) return undefined;
   return isGuarded ? start(asked) : refuseUnguarded(id, command.uid, world);
 }
 

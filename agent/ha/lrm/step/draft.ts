@@ -1,7 +1,6 @@
 /** Accumulates the state, effects and events of one `lrmStep` call, so that each decision sees the earlier ones. */
 import type { Change, StateFields } from "./change.ts";
 import { lrmEvent } from "./events.ts";
-import type { LrmPolicy } from "./policy.ts";
 import type {
   LrmEffect,
   LrmEvent,
@@ -29,10 +28,6 @@ export class Draft implements World {
     this.view = view;
     this.now = now;
     this.parameters = parameters;
-  }
-
-  get policy(): LrmPolicy {
-    return this.parameters.policy;
   }
 
   get result(): LrmStepResult {

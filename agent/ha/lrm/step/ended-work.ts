@@ -52,7 +52,7 @@ function endStart(work: EndedWork, world: World): Change {
     return { events, failedStarts: { guest, count: 0 }, ...answerOf(work, world) };
   }
   // A temporarily refused start is retried. It is not reported to the CRM, and does not count as a failed attempt.
-  if (outcome === "TryAgain" && world.policy.refusalIsNoAnswer) {
+  if (outcome === "TryAgain") {
     const refused = lrmEvent("start.refused", guest, { ...messageField(work), repeats: true });
     return { events: [work.isRoutine ? { ...refused, level: "info" } : refused] };
   }

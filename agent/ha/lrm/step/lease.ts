@@ -76,15 +76,14 @@ function lost({ state }: World): Change {
 
 /** Acquires this node's Lease. The Lease is also the agent's heartbeat, so it is held even without HA guests. */
 function acquire(world: World): readonly Change[] {
-  const { view, state, policy } = world;
+  const { view, state } = world;
   const { holder, epoch } = view.lease;
   if (!view.storeReadable) return [];
   // An agent that restarts on an isolated host still renews this boot's Lease, so it must also give the guests up.
   if (!view.quorate) return holder === "self" && view.replaced === true ? [{ state: { epoch } }] : [];
   if (holder === "self") return [{ state: { epoch, idleRounds: 0 } }, ...activate(world)];
-  const isWanted = policy.leaseIsHeartbeat || (activeGuests(world).length > 0 && !view.disarmed);
   const isFree = holder === "none" || holder === "missing";
-  return isWanted && isFree && state.shutdownPlan === undefined ? [{ effects: [{ type: "acquireLease" }] }] : [];
+  return isFree && state.shutdownPlan === undefined ? [{ effects: [{ type: "acquireLease" }] }] : [];
 }
 
 function keep(world: World): readonly Change[] {
@@ -116,8 +115,8 @@ function giveBack({ view }: World): readonly Change[] {
 
 /** Makes the LRM active and arms the watchdog once this node has HA guests to run, before any of them starts. */
 function activate(world: World): readonly Change[] {
-  const { view, state, policy, now } = world;
-  const isNeeded = !policy.leaseIsHeartbeat || state.mode !== "Idle" || activeGuests(world).length > 0;
+  const { view, state, now } = world;
+  const isNeeded = state.mode !== "Idle" || activeGuests(world).length > 0;
   // The CRM places no guest on a node whose arming has failed, so only another attempt can end that state.
   // Its success is followed by a disarm in the next round.
   if (!(isNeeded || view.watchdog.problem !== undefined) || view.disarmed) return [];
@@ -144,7 +143,7 @@ export function countIdleRounds(world: World): readonly Change[] {
  * @returns undefined if the LRM stays active. Any other result means that no operation on an HA guest may begin.
  */
 export function releaseWhenDue(world: World): readonly Change[] | undefined {
-  const { view, state, parameters, policy } = world;
+  const { view, state, parameters } = world;
   if (!holdsLease(world) || !view.quorate) return undefined;
   if (view.disarmed) {
     const mayClose = !guardedWorkRuns(world) && !view.hasIncomingMigration && guards(world) && crmKnows(world);
@@ -152,7 +151,7 @@ export function releaseWhenDue(world: World): readonly Change[] | undefined {
   }
   if (state.shutdownPlan !== undefined || !guards(world) || state.idleRounds <= parameters.idleRounds) return undefined;
   // While arming the watchdog fails, `activate` would end the idle mode at once.
-  if (view.watchdog.problem !== undefined || (policy.guardsWhatMayRun && hasGuarded(world))) return undefined;
+  if (view.watchdog.problem !== undefined || hasGuarded(world)) return undefined;
   return [{ events: [lrmEvent("role.idle", undefined, { rounds: parameters.idleRounds })] }, ...release("idle", world)];
 }
 
@@ -165,8 +164,7 @@ function hasGuarded(world: World): boolean {
  * Whether the watchdog can be disarmed without misleading the CRM. Once the agent has answered a running HA guest's
  * command, the CRM assumes that the watchdog would end that guest, unless its state is `Freeze` or `Error`.
  */
-function crmKnows({ view, state, policy }: World): boolean {
-  if (!policy.closesWhenCrmKnows) return true;
+function crmKnows({ view, state }: World): boolean {
   return Object.entries(view.guests).every(([id, guest]) => {
     const answered = named(state.done, id)?.uid === guest.command.uid;
     const unguarded = guest.state === "Freeze" || guest.state === "Error";
@@ -176,8 +174,8 @@ function crmKnows({ view, state, policy }: World): boolean {
   });
 }
 
-function guards({ policy, state, view }: World): boolean {
-  return !policy.leaseIsHeartbeat || state.mode !== "Idle" || view.watchdog.armed;
+function guards({ state, view }: World): boolean {
+  return state.mode !== "Idle" || view.watchdog.armed;
 }
 
 /**
@@ -185,7 +183,7 @@ function guards({ policy, state, view }: World): boolean {
  * CRM that none runs. In the opposite order, the watchdog could reset the host after the release.
  */
 export function release(cause: "disarm" | "idle" | "shutdown", world: World): readonly Change[] {
-  const isKept = world.policy.leaseIsHeartbeat && (cause !== "shutdown" || mayRun(world).length > 0);
+  const isKept = cause !== "shutdown" || mayRun(world).length > 0;
   const closed: Change = {
     effects: [{ type: "disarmWatchdog", cause }],
     state: { unarmedSince: undefined, idleRounds: 0 },

@@ -20,13 +20,11 @@ import { Draft } from "./draft.ts";
 import { takeEndedWork } from "./ended-work.ts";
 import { relinquishGuests } from "./isolation.ts";
 import { countIdleRounds, holdLease, inMaintenance, releaseWhenDue } from "./lease.ts";
-import { QUORATE_LRM_POLICY } from "./policy.ts";
 import { planShutdown, shutDown } from "./shutdown.ts";
 import type { LrmParameters, LrmState, LrmStepResult, LrmView, Milliseconds, Outcome, ReportedMode } from "./types.ts";
 import type { World } from "./world.ts";
 
 export const DEFAULT_LRM_PARAMETERS: LrmParameters = {
-  policy: QUORATE_LRM_POLICY,
   maxWorkers: 4,
   maxMoves: 1,
   roundLength: 10_000,
@@ -69,21 +67,8 @@ const PARTS: readonly ((world: World) => readonly Change[])[] = [
 ];
 
 export function lrmStep(state: LrmState, view: LrmView, now: Milliseconds, parameters: LrmParameters): LrmStepResult {
-  return decide(state.exited ? [] : PARTS, new Draft(state, view, now, parameters));
-}
-
-/** Plans what a shutdown does with the guests, and reports the LRM's mode. Later `lrmStep` calls follow the plan. */
-export function requestShutdown(
-  state: LrmState,
-  view: LrmView,
-  now: Milliseconds,
-  parameters: LrmParameters,
-): LrmStepResult {
-  return decide([planShutdown, reportMode], new Draft(state, view, now, parameters));
-}
-
-function decide(parts: typeof PARTS, draft: Draft): LrmStepResult {
-  for (const part of parts) draft.take(part(draft));
+  const draft = new Draft(state, view, now, parameters);
+  if (!state.exited) for (const part of PARTS) draft.take(part(draft));
   return draft.result;
 }
 

@@ -55,7 +55,7 @@ export function hostGoesDown({ view }: World): boolean {
 /** Whether a host shutdown has reached the stage of stopping the guests, after which none is moved. */
 export function endsGuests(world: World): boolean {
   const { shutdownPlan: plan } = world.state;
-  if (!world.policy.guestsEndWithHost || !hostGoesDown(world)) return false;
+  if (!hostGoesDown(world)) return false;
   return clusterGoesDown(world) || (plan !== undefined && waitedFor(plan, world) === 0);
 }
 
@@ -73,7 +73,7 @@ const EXIT: Change = {
 export function shutDown(world: World): readonly Change[] {
   const { shutdownPlan: plan, epoch, mode } = world.state;
   if (plan === undefined) return [];
-  if (world.policy.guestsEndWithHost && hostGoesDown(world)) return endHost(plan, world);
+  if (hostGoesDown(world)) return endHost(plan, world);
   if (epoch === undefined) return mode === "Idle" && !workRuns(world) ? [EXIT] : [];
   if (!holdsLease(world) || !world.view.quorate) {
     const guests = runningHere(world.view).length;

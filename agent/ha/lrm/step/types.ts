@@ -1,7 +1,6 @@
 /** Input and output of `lrmStep`, the LRM's pure decision function. Times are milliseconds of a monotonic clock. */
 import type { ChosenData, DecidedState, HAOutcome as Outcome, WithoutHa } from "../../../../crds/index.ts";
 import type { EventKind } from "./event-data.ts";
-import type { LrmPolicy } from "./policy.ts";
 
 export type Milliseconds = number;
 
@@ -284,10 +283,9 @@ export interface LrmEvent {
 }
 
 export interface LrmParameters {
-  readonly policy: LrmPolicy;
   readonly maxWorkers: number;
   readonly maxMoves: number;
-  /** The unit of `idleRounds`, the idle time before the watchdog is disarmed. 0 means one tick of the LRM's loop. */
+  /** The unit of `idleRounds`, the idle time before the watchdog is disarmed. */
   readonly roundLength: Milliseconds;
   /** How many intervals of `roundLength` must pass without active HA guests before the watchdog is disarmed. */
   readonly idleRounds: number;

@@ -2,14 +2,12 @@
  * What each decision of the LRM can read: the inputs of `lrmStep`, and the results of earlier decisions in that call.
  */
 import { named } from "../../../../lib/named.ts";
-import type { LrmPolicy } from "./policy.ts";
 import type { DecidedState, LrmEffect, LrmParameters, LrmState, LrmView, Milliseconds } from "./types.ts";
 
 export interface World {
   readonly view: LrmView;
   readonly now: Milliseconds;
   readonly parameters: LrmParameters;
-  readonly policy: LrmPolicy;
   /** The LRM's state before this call of `lrmStep`. */
   readonly before: LrmState;
   readonly state: LrmState;
@@ -36,14 +34,15 @@ export function isConnected(world: World): boolean {
 /** How many more operations may begin under the limit `maxWorkers`. */
 export function freeWorkers(world: World): number {
   const running = Object.values(world.view.work).filter(
-    (work) => work.outcome === undefined && !work.awaitsShutdown && needsWorker(work.action, world),
+    (work) => work.outcome === undefined && !work.awaitsShutdown && needsWorker(work.action),
   );
-  const begun = begunWork({ effects: world.effects.filter(({ type }) => needsWorker(type, world)) });
+  const begun = begunWork({ effects: world.effects.filter(({ type }) => needsWorker(type)) });
   return Math.max(0, world.parameters.maxWorkers - running.length - begun.length);
 }
 
-export function needsWorker(type: LrmEffect["type"] | undefined, { policy }: World): boolean {
-  return type !== "stop" || !policy.stopsNeedNoWorker;
+/** Stops do not count against `maxWorkers`: slow shutdowns would block failovers and forced stops. */
+export function needsWorker(type: LrmEffect["type"] | undefined): boolean {
+  return type !== "stop";
 }
 
 /** Cuts the power of each of these guests whose stop is in progress. */
@@ -52,9 +51,9 @@ export function forceStops(ids: readonly string[], { view }: World): LrmEffect[]
 }
 
 /** Whether arming the watchdog has taken so long that guest starts and command results stop waiting for it. */
-export function hasArmingTimedOut({ policy, parameters, state, now }: World): boolean {
+export function hasArmingTimedOut({ parameters, state, now }: World): boolean {
   const { unarmedSince } = state;
-  return !policy.waitsForWatchdog || (unarmedSince !== undefined && now - unarmedSince >= parameters.watchdogPatience);
+  return unarmedSince !== undefined && now - unarmedSince >= parameters.watchdogPatience;
 }
 
 const INACTIVE_STATES = new Set<DecidedState>([
