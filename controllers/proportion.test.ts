@@ -47,7 +47,7 @@ describe("among 1,000 guests", () => {
     const computed = (all, report) => {
       const locate = dataLocator({ cluster, inventories: [report], nodes: ["n1", "n2"], wallMs: 0 });
       const before = known;
-      known = new Set(all.map((each) => locate(each, [])));
+      known = new Set(all.map((each) => locate(each)));
       return known.difference(before).size;
     };
     const disks = () => ids.map((id) => copy(id));

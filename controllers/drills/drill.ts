@@ -73,8 +73,7 @@ export function nodeFor(
   }
   const cluster = theCluster(snapshot.clusters, snapshot.config?.data?.[CLUSTER_UID]);
   const names = online.filter((name) => name !== guest.status?.nodeName && name === (spec.nodeName ?? name));
-  const jobs = snapshot.jobs.filter((job) => job.spec.guestName === spec.guestName);
-  const data = cluster && dataByNode(guest, names, { cluster, inventories: snapshot.inventories, jobs, wallMs });
+  const data = cluster && dataByNode(guest, names, { cluster, inventories: snapshot.inventories, wallMs });
   const [best] = [...(data ?? [])]
     .flatMap(([nodeName, of]) => ("rank" in of ? [{ nodeName, rank: of.rank }] : []))
     .sort((a, b) => Number(b.rank > a.rank) - Number(a.rank > b.rank));

@@ -21,6 +21,10 @@ const jobs = Object.entries(copies).map(([nodeName, time]) => {
   const copy = { nodeName, snapshotName: "s", creationTime: new Date(time).toISOString() };
   return { spec: { guestName: "web1" }, status: { copies: [copy] } } as ReplicationJob;
 });
+const inventories = Object.entries(copies).map(([name, time]) => {
+  const copy = { vmid: 100, volume: "root", storageName: "tank", role: "Copy", snapshotName: "s" };
+  return { metadata: { name }, status: { disks: [{ ...copy, dataTime: new Date(time).toISOString() }] } };
+});
 
 const runEnd = () => "Vanished";
 
@@ -38,12 +42,12 @@ function web1(
   const guest = {
     metadata: { name: "web1" },
     spec: { volumes: [{ name: "root", storageName: "tank", replicate: true }] },
-    status: { lastNodeName: "n1", volumes: [{ name: "root" }] },
+    status: { vmid: 100, lastNodeName: "n1", volumes: [{ name: "root" }] },
   } as unknown as Guest;
   const until = (node: string) => (node === "n1" ? at(55) : 0);
   return {
     resource,
-    data: dataOf(resource, guest, own, { cluster, inventories: [], nodes, ranUntil: until, runEnd, wallMs }),
+    data: dataOf(resource, guest, own, { cluster, inventories, nodes, ranUntil: until, runEnd, wallMs }),
   };
 }
 
@@ -95,14 +99,20 @@ describe("the copies that a failover may use by default", () => {
     const guest = {
       metadata: { name: "web1" },
       spec: { volumes: [{ name: "root", storageName: "tank", replicate: true }] },
-      status: { lastNodeName: "n1", startTime: START, volumes: [{ name: "root" }], conditions: ready ? [ready] : [] },
+      status: {
+        vmid: 100,
+        lastNodeName: "n1",
+        startTime: START,
+        volumes: [{ name: "root" }],
+        conditions: ready ? [ready] : [],
+      },
     };
-    const inventories = pool
+    const failed = pool
       ? [{ metadata: { name: "n1" }, status: { storages: [{ name: "tank", state: pool, failureTime: FAILURE }] } }]
       : [];
     const places = {
       cluster,
-      inventories,
+      inventories: [...inventories, ...failed],
       nodes,
       ranUntil: () => at(55),
       reportedUntil: () => at(55),

@@ -35,7 +35,7 @@ export type Data = Pick<
 > & { readonly hidingVolume?: string };
 
 /** The cluster-wide inputs for locating guests' disk data. */
-export interface DataPlaces extends Omit<DataSources, "jobs"> {
+export interface DataPlaces extends DataSources {
   readonly nodes: readonly string[];
   /** Until when the guest may have run on the node, in milliseconds since the epoch. */
   readonly ranUntil: (node: string, guest: string) => number;
@@ -59,7 +59,7 @@ export function dataOf(
   mirror?: GuestMirror,
 ): Data {
   if ((guest.spec.volumes ?? []).length === 0) return {};
-  const found = dataLocator(sources)(guest, jobs);
+  const found = dataLocator(sources)(guest);
   const isShared = (volume: GuestVolume) => isOnSharedStorage(sources.cluster, volume);
   if (volumesOf(guest).every(isShared) && Object.values(found).every(({ is }) => is === "Newest")) return {};
   const wroteUntil = haltedAt(guest, sources);

@@ -104,8 +104,7 @@ function ageOfCopy({ metadata, spec }: Migration, guest: Guest, facts: ForceFact
 }
 
 function dataOn(node: string, guest: Guest, { objects, wallMs }: ForceFacts): NodeData | undefined {
-  const jobs = objects.jobs.filter(({ spec }) => spec.guestName === guest.metadata.name);
-  return dataByNode(guest, [node], { ...objects, jobs, wallMs }).get(node);
+  return dataByNode(guest, [node], { ...objects, wallMs }).get(node);
 }
 
 function tooOld({ spec }: Migration, age: number): MigrationVerdict | undefined {

@@ -10,6 +10,7 @@ import {
   type GuestVolume,
   newVolumes,
   precedesSealed,
+  type ReplicationJob,
   rankAfterFork,
   requiredVolumes,
   UNKNOWN_TIME,
@@ -19,6 +20,8 @@ import {
 import { Memo } from "../../lib/memo.ts";
 import { includesSession, limitTo } from "./limit-to.ts";
 import type { LocatedData } from "./located-data.ts";
+
+type Sources = DataSources & { readonly jobs: readonly ReplicationJob[] };
 
 /** How far the time in a node's report may lag behind that in the job's status. */
 const REPORT_LAG_MS = 60_000;
@@ -33,12 +36,13 @@ type Limit = ReturnType<typeof limitTo> & { readonly hidingVolume: string };
 
 const limits = new Memo<Limit | undefined>();
 
-/** @param data the result of `dataLocator`, whose identity changes with everything that matters in `sources` */
-export function limitByHiddenData(guest: Guest, data: LocatedData, sources: DataSources): Limit | undefined {
-  return limits.get(guest, [data], () => limitOf(guest, data, sources));
+/** @param data the result of `dataLocator`, whose identity changes with the Cluster and the inventories */
+export function limitByHiddenData(guest: Guest, data: LocatedData, sources: Sources): Limit | undefined {
+  const copies = sources.jobs.flatMap(({ status }) => status?.copies ?? []);
+  return limits.get(guest, [data, ...copies], () => limitOf(guest, data, sources));
 }
 
-function limitOf(guest: Guest, data: LocatedData, sources: DataSources): Limit | undefined {
+function limitOf(guest: Guest, data: LocatedData, sources: Sources): Limit | undefined {
   const older = Object.values(data).filter((copy): copy is UsableData => copy.is === "Older");
   const all = [...ofReturnedVolumes(guest, sources), ...ofUnusableNodes(guest, data, sources)];
   // Without any usable copy, the limit still names the volume for the condition `Fresh`.
@@ -49,7 +53,7 @@ function limitOf(guest: Guest, data: LocatedData, sources: DataSources): Limit |
 }
 
 /** Until a volume that was added again is replicated, a copy may show a snapshot from before its removal. */
-function ofReturnedVolumes(guest: Guest, { cluster, jobs }: DataSources): Requirement[] {
+function ofReturnedVolumes(guest: Guest, { cluster, jobs }: Sources): Requirement[] {
   const { lastInSyncId: id, targetNodeName } = guest.status?.synchronous ?? {};
   return jobs
     .flatMap(({ status }) => status?.copies ?? [])

@@ -6,7 +6,6 @@ import {
   type Guest,
   isInFuture,
   type NodeData,
-  type ReplicationJob,
   STORE_WENT_BACK,
 } from "../../crds/index.ts";
 import { Memo, onceForEach } from "../../lib/memo.ts";
@@ -14,18 +13,18 @@ import { Memo, onceForEach } from "../../lib/memo.ts";
 /** Node -> the state of a guest's disks there. */
 export type LocatedData = Readonly<Record<string, NodeData>>;
 
-type Places = Omit<DataSources, "jobs"> & { readonly nodes: readonly string[] };
+type Places = DataSources & { readonly nodes: readonly string[] };
 
 const located = new Memo<LocatedData>();
 const layouts = new Memo<object>();
 
 /** Splits an inventory into fingerprints: one for each disk, and one for what concerns all guests. */
 const partsOf = onceForEach(({ metadata: { name }, status }: DataSources["inventories"][number]) => ({
-  common: JSON.stringify([name, status?.storages, status?.disks === undefined]),
+  common: JSON.stringify([name, status?.storages]),
   disks: (status?.disks ?? []).map((disk) => ({ disk, fingerprint: JSON.stringify([name, disk]) })),
 }));
 
-/** Returns `dataByNode` as a function of a guest and its jobs. */
+/** Returns `dataByNode` as a function of a guest. */
 export const dataLocator = onceForEach(({ cluster, inventories, nodes, wallMs }: Places) => {
   const parts = inventories.map(partsOf);
   const restoredAt = findCondition(cluster, STORE_WENT_BACK)?.lastTransitionTime;
@@ -35,14 +34,12 @@ export const dataLocator = onceForEach(({ cluster, inventories, nodes, wallMs }:
     parts.flatMap((part) => part.disks),
     ({ disk }) => disk.vmid,
   );
-  return (guest: Guest, jobs: readonly ReplicationJob[]): LocatedData => {
+  return (guest: Guest): LocatedData => {
     const inputs: unknown[] = [layout];
     for (const { disk, fingerprint } of disks.get(guest.status?.vmid ?? 0) ?? [])
       inputs.push(fingerprint, isInFuture(disk.dataTime, wallMs));
-    for (const { status } of jobs)
-      for (const copy of status?.copies ?? []) inputs.push(copy, isInFuture(copy.creationTime, wallMs));
     return located.get(guest, inputs, () =>
-      Object.freeze(Object.fromEntries(dataByNode(guest, nodes, { cluster, inventories, jobs, wallMs }))),
+      Object.freeze(Object.fromEntries(dataByNode(guest, nodes, { cluster, inventories, wallMs }))),
     );
   };
 });

@@ -99,7 +99,7 @@ function unlessDataAreAway(
   // The target may have yet to report data that were just sent, unless no agent has acted since an etcd restore.
   const isRestored = predatesRestore(objects.cluster, haStatusOf(name, objects)?.result?.completionTime);
   if (!isRestored && (!isLost || last === status?.sourceNodeName)) return verdict;
-  if (dataByNode(guest, [target], { ...objects, jobs: [], wallMs }).get(target)?.is === "Newest") return verdict;
+  if (dataByNode(guest, [target], { ...objects, wallMs }).get(target)?.is === "Newest") return verdict;
   return failed(
     "MoveFailed",
     `"${name}" belongs to ${target}, but its newest data are on ${last}${isLost ? ", which is lost" : ""}; see kubectl quorate why ${name}`,

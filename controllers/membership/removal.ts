@@ -19,6 +19,7 @@ import type { AgentLiveness } from "../runtime/index.ts";
 export interface RemovalInput extends DataSources {
   readonly node: ClusterNode;
   readonly guests: readonly Guest[];
+  readonly jobs: readonly ReplicationJob[];
   readonly resources: readonly HAResource[];
   /** Whether a node's agent renews its Lease. */
   readonly isAlive: (node: string) => boolean;
@@ -65,7 +66,7 @@ export function removalFacts(input: RemovalInput): RemovalFacts {
     if (job.spec.mode !== "Synchronous" || statusOf(job).lastNodeName === undefined) return false;
     const state = input.resources.find(({ metadata }) => metadata.name === job.spec.guestName)?.status?.state;
     const guest = guestsByName(input.guests).get(job.spec.guestName);
-    return mayNeedSyncCopy(guest, job, isAlive, { ...input, jobs: [job] }) || state === "Fence" || state === "Recovery";
+    return mayNeedSyncCopy(guest, job, isAlive, input) || state === "Fence" || state === "Recovery";
   });
   // The job of a guest on this node runs in reverse, and its copy is the data that remain in the cluster.
   const isUnused = (job: ReplicationJob) =>

@@ -50,7 +50,7 @@ export function planUnselected(
   const runsOn = (lease: Lease) => parseRunningGuests(lease.metadata.annotations?.[GUESTS_ANNOTATION])?.has(guest);
   if (isPausing && leases.some(runsOn)) return waiting;
   const target = status?.targetNodeName ?? spec.targetNodeName;
-  const sources = { cluster, inventories, jobs: [job], wallMs };
+  const sources = { cluster, inventories, wallMs };
   // The job keeps a draining node in the cluster, and a failover may need its synchronous copy.
   const isNeeded = nodes.has(target) && mayNeedSyncCopy(found, job, (node) => isOnline(nodes.get(node)), sources);
   if ((isLost(nodes, target) && !isNeeded) || startsAsNew(found)) return withoutCopies;

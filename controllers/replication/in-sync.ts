@@ -38,7 +38,7 @@ export function inSync(job: ReplicationJob, guest: Guest | undefined, target: st
     return no(SYNC_REASONS.secondary, `a guest has one synchronous job, "${chosen}". This one runs asynchronously`);
   const record = syncInForce(guest);
   const node = nodes.find(({ metadata }) => metadata.name === target);
-  const dataOf = (of: Guest) => dataByNode(of, [target], { cluster, inventories, jobs: [], wallMs }).get(target);
+  const dataOf = (of: Guest) => dataByNode(of, [target], { cluster, inventories, wallMs }).get(target);
   const { synchronous, ...status } = guest.status ?? {};
   if (hadDisks(guest) && status.state === "Stopped" && dataOf({ ...guest, status })?.is === "Newest")
     return yes(SYNC_REASONS.complete, `the guest is stopped, and ${target} has all that it wrote`);

@@ -14,7 +14,7 @@ const copy = (run, sequence, minute, more = {}) => {
 };
 
 /** On n1, n2 and n3, for a guest with one volume on each of the storages `on`. Its third run was on n1. */
-function find({ on = ["tank"], volume = {}, status = {}, jobs = [], ...reports }) {
+function find({ on = ["tank"], volume = {}, status = {}, ...reports }) {
   const volumes = on.map((name) => ({ name, storageName: name, replicate: true, ...volume }));
   const ran = { lastNodeName: "n1", startTime: time(0), run: { number: 3, startTime: time(0) } };
   const guest = { metadata: { uid: "u" }, spec: { volumes }, status: { vmid: 100, volumes, ...ran, ...status } };
@@ -22,7 +22,7 @@ function find({ on = ["tank"], volume = {}, status = {}, jobs = [], ...reports }
     metadata: { name },
     status: Array.isArray(report) ? { disks: report } : report,
   }));
-  const sources = { cluster: { spec: { storages } }, inventories, jobs, wallMs: Date.parse(time(5)) };
+  const sources = { cluster: { spec: { storages } }, inventories, wallMs: Date.parse(time(5)) };
   return [...dataByNode(guest, ["n1", "n2", "n3"], sources).values()];
 }
 const kinds = (given) => find(given).map(({ is }) => is);
@@ -89,13 +89,8 @@ describe("the data with which a guest would start on a node", () => {
     assert.equal(kinds({ on: ["tank", "few"], n2: [copy(3, 1, 2), copy(3, 1, 2, second)] })[1], "Older");
   });
 
-  it("are known from the jobs only for a node without an inventory, and then ordered by time", () => {
-    const copies = ["n2", "n3"].map((nodeName) => ({ nodeName, snapshotName: "s", creationTime: time(3) }));
-    const jobs = [{ status: { copies } }];
-    assert.deepEqual(kinds({ jobs, n3: [] }), ["Newest", "Older", "NoCopy"]);
-    assert.equal(kinds({ jobs, volume: { replicate: false } })[1], "NoCopy");
-    const [, n2, n3] = find({ jobs, n3: [copy(3, 1, 1)] });
-    assert.ok(n2.rank > n3.rank);
+  it("are unknown on a node without an inventory", () => {
+    assert.deepEqual(kinds({ n3: [copy(3, 1, 1)] }), ["Newest", "NoCopy", "Older"]);
   });
 });
 

@@ -18,8 +18,6 @@ import { isInFuture } from "./wrong-clock.ts";
 export interface DataSources {
   readonly cluster: Pick<Cluster, "spec" | "status">;
   readonly inventories: readonly Pick<DiskInventory, "metadata" | "status">[];
-  /** The guest's ReplicationJobs. Their status shows the copies on nodes that report no DiskInventory. */
-  readonly jobs: readonly ReplicationJob[];
   readonly wallMs: number;
 }
 
@@ -58,7 +56,7 @@ export const NEWEST: UsableData = { is: "Newest", rank: Infinity, time: Infinity
 /** Copies are ordered by `run number * RUN_RANKS + snapshot number`, so this must exceed any snapshot number. */
 const RUN_RANKS = 2 ** 32;
 
-/** The guest's current or last run number. Undefined if it was started by an older agent that assigns none. */
+/** The guest's current or last run number. Undefined if a release that assigned none started it. */
 export function currentRun({ status }: Guest): number | undefined {
   return status?.run?.startTime === status?.startTime ? status?.run?.number : undefined;
 }
@@ -139,7 +137,7 @@ interface GuestFacts {
 function dataOn(node: string, guest: Guest, sources: DataSources, facts: GuestFacts): NodeData {
   const { volumes, fresh, required, unknownRun } = facts;
   const report = sources.inventories.find(({ metadata }) => metadata.name === node)?.status;
-  const held = report?.disks === undefined ? copiesOfJobs(node, guest, sources.jobs) : disksOf(guest, report.disks);
+  const held = disksOf(guest, report?.disks ?? []);
   const older: DiskReport[] = [];
   let isOutdated = false;
   // A guest that is being imported from another hypervisor may start only on the node in `status.nodeName`. Its disks
@@ -254,20 +252,6 @@ export function disksOf(guest: Guest, disks: readonly DiskReport[]): DiskReport[
   return (grouped.get(guest.status?.vmid ?? 0) ?? []).filter(
     ({ uid, role }) => role !== "Branch" && uids.includes(uid),
   );
-}
-
-/** The guest's copies on a node that reports no DiskInventory, from the `status.copies` of its ReplicationJobs. */
-function copiesOfJobs(node: string, guest: Guest, jobs: readonly ReplicationJob[]): DiskReport[] {
-  const newestFirst = jobs
-    .flatMap(({ status }) => status?.copies ?? [])
-    .filter(({ nodeName }) => nodeName === node)
-    .sort((a, b) => Date.parse(b.creationTime) - Date.parse(a.creationTime));
-  const [copy] = newestFirst;
-  if (copy === undefined) return [];
-  const { snapshotName, creationTime: dataTime, volumeNames } = copy;
-  return volumesOf(guest)
-    .filter(({ name, replicate }) => replicate && volumeNames?.includes(name) !== false)
-    .map(({ name: volume, storageName }) => ({ vmid: 0, volume, storageName, role: "Copy", snapshotName, dataTime }));
 }
 
 /**

@@ -38,7 +38,7 @@ function dataOf(objects, guest, nodes, inventories = all(objects, "DiskInventory
   const [cluster] = all(objects, "Cluster");
   const times = inventories.flatMap(({ status }) => status.disks.flatMap(({ dataTime }) => dataTime ?? []));
   const wallMs = Math.max(...times.map((time) => Date.parse(time)));
-  return Object.fromEntries(api.dataByNode(guest, nodes, { cluster, inventories, jobs: [], wallMs }));
+  return Object.fromEntries(api.dataByNode(guest, nodes, { cluster, inventories, wallMs }));
 }
 
 describe("synchronous clones of 0.3.0", () => {

@@ -60,7 +60,7 @@ web1.n2   100-2   web1    n1     n2   */5        41s   in 4m   Idle    -
     const view = labView(NOW, (drafts) =>
       changed(drafts, "ReplicationJob", "web1.n2", () => ({ status: { sourceNodeName: "n1", state: "Idle" } })),
     );
-    assert.match(statusOf(view, plain), /^web1\.n2 .* never /m);
+    assert.match(statusOf({ ...view, inventories: [] }, plain), /^web1\.n2 .* never /m);
     const [{ metadata, status, ...web1 }] = view.guests;
     const lineage = { run: 1, final: true, dataTime: "2026-11-21T00:09:53Z" };
     const disks = [{ vmid: 100, uid: metadata.uid, volume: "root", storageName: "tank", role: "Own", ...lineage }];

@@ -354,7 +354,7 @@ function formerDisksTime({ spec, status }: ReplicationJob, view: ClusterView): s
   const target = status?.targetNodeName ?? spec.targetNodeName;
   const guest = view.guests.find(({ metadata }) => metadata.name === spec.guestName);
   if (guest === undefined || guest.status?.nodeName === target) return undefined;
-  const data = dataByNode(guest, [target], { ...view, jobs: [], wallMs: view.nowMs }).get(target);
+  const data = dataByNode(guest, [target], { ...view, wallMs: view.nowMs }).get(target);
   if (data?.is !== "Newest") return data?.is === "Older" ? data.chosen.dataTime : undefined;
   const disks = view.inventories.find(({ metadata }) => metadata.name === target)?.status?.disks;
   return disksOf(guest, disks ?? []).find(({ role }) => role === "Own")?.dataTime;

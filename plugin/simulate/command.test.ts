@@ -2,11 +2,11 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { resilienceController, toleranceOf } from "../../controllers/resilience/index.ts";
 import { palette } from "../shared/palette.ts";
-import { changed, labView } from "../testing/lab.ts";
+import { changed, copyOfWeb1, labView } from "../testing/lab.ts";
 import { forecastOf, showForecast } from "./command.ts";
 
 const NOW = Date.parse("2026-11-21T00:10:00Z");
-const withoutJobs = (drafts) => drafts.filter(({ kind }) => kind !== "ReplicationJob");
+const withoutJobs = (drafts) => drafts.filter(({ kind }) => kind !== "ReplicationJob" && kind !== "DiskInventory");
 const withSmallNode = (drafts) =>
   changed(drafts, "ClusterNode", "n2", ({ status }) => ({
     status: { ...status, capacity: { cpu: 2, memoryBytes: 2 ** 30 } },
@@ -21,11 +21,7 @@ describe("kubectl quorate simulate", () => {
   });
 
   it("shows the age of a copy that is forwarded from a drained host", () => {
-    const withCopy = (drafts) =>
-      changed(drafts, "ReplicationJob", "web1.n2", ({ status }) => {
-        const older = { ...status.copies[0], nodeName: "n3", creationTime: "2026-11-21T00:00:00Z" };
-        return { status: { ...status, copies: [...status.copies, older] } };
-      });
+    const withCopy = (drafts) => [...drafts, copyOfWeb1("n3", "2026-11-21T00:00:00Z")];
     const { guests } = forecastOf(labView(NOW, withCopy), { lose: ["n1"], drain: ["n2"] });
     const { to, dataFrom, ageOfDataSeconds } = guests.find(({ guest }) => guest === "web1");
     assert.deepEqual([to, dataFrom, ageOfDataSeconds], ["n3", "n2", 41]);
@@ -48,7 +44,7 @@ describe("kubectl quorate simulate", () => {
       const { spec, status } = recorded.find(({ kind, metadata }) => kind === "Guest" && metadata.name === "web1");
       const copy = { vmid: status.vmid, role: "Copy", run: 1, syncId: "a" };
       const disks = spec.volumes.map(({ name, storageName }) => ({ ...copy, volume: name, storageName }));
-      return [...recorded, { kind: "DiskInventory", metadata: { name: "n2" }, spec: {}, status: { disks } }];
+      return changed(recorded, "DiskInventory", "n2", () => ({ status: { disks } }));
     };
     assert.match(simulate({ lose: ["n1"] }, inSync), /Recovered.*^web1 is paused while n1 is down/ms);
     assert.equal(simulate({ lose: ["n3"] }, sync("Pause")), "No running guest is affected.\n");

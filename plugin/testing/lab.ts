@@ -222,7 +222,15 @@ export function labDrafts(ago: Ago): Draft[] {
         conditions: [condition("Ready", "True", "Replicated"), condition("Fresh", "True", "Fresh")],
       },
     },
+    copyOfWeb1("n2", ago(41)),
   ];
+}
+
+/** The DiskInventory of a node that has nothing but a copy of web1. */
+export function copyOfWeb1(name: string, dataTime: string): Draft {
+  const copy = { vmid: 100, volume: "root", storageName: "tank", role: "Copy", dataTime };
+  const disks = [{ ...copy, snapshotName: "quorate-100-2-20261121T000000Z" }];
+  return { kind: "DiskInventory", metadata: { name }, spec: {}, status: { disks } };
 }
 
 function node(name: string, id: number): Draft {

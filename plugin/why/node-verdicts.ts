@@ -225,7 +225,7 @@ function dataOn(view: ClusterView, guest: Guest | undefined, node: string): stri
   if (guest === undefined || newest === undefined) return "";
   const volumes = placedVolumes(guest);
   const jobs = view.jobs.filter(({ spec }) => spec.guestName === guest.metadata.name);
-  const data = dataByNode(guest, [node], { ...view, jobs, wallMs: view.nowMs }).get(node);
+  const data = dataByNode(guest, [node], { ...view, wallMs: view.nowMs }).get(node);
   if (newest === node) return data?.is === "Newest" ? "here" : "lost";
   if (volumes.every((volume) => isOnSharedStorage(view.cluster, volume))) return "shared";
   if (data?.is === "Newest" && hadDisks(guest)) return "current";

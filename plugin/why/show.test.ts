@@ -210,7 +210,9 @@ n3     Online   -          none      only when no node of group first-two can ta
         })),
       );
       const { resources } = webWith({}, { maxDataAgeSeconds });
-      return /^n2 .*; (.*)$/m.exec(why({ ...view, resources, nowMs: NOW + 60_000 }))?.[1];
+      return /^n2 .*; (.*)$/m.exec(
+        why({ ...view, ...(!replicate && { inventories: [] }), resources, nowMs: NOW + 60_000 }),
+      )?.[1];
     };
     assert.equal(ofN2(120), undefined);
     assert.equal(ofN2(60), "its copy would lose more than HA accepts by itself, so only with your consent");
@@ -260,13 +262,13 @@ n3     Online   -          none      only when no node of group first-two can ta
 
   it("warns of a guest whose data is nowhere else", () => {
     const view = labView(NOW, (drafts) => drafts.filter(({ kind }) => kind !== "ReplicationJob"));
-    assert.match(why(view), /^- its data is on n1 alone, so it could not start elsewhere/m);
+    assert.match(why({ ...view, inventories: [] }), /^- its data is on n1 alone, so it could not start elsewhere/m);
   });
 
   it("does not ask for a job that exists, but has not run since a move", () => {
     const view = labView(NOW);
     const jobs = view.jobs.map((job) => ({ ...job, status: {} }));
-    assert.doesNotMatch(why({ ...view, jobs }), /apply a ReplicationJob/);
+    assert.doesNotMatch(why({ ...view, jobs, inventories: [] }), /apply a ReplicationJob/);
   });
 
   it("names a lock that an administrator has set, with and without HA", () => {

@@ -184,7 +184,7 @@ export class Inventory {
     const inventories = [
       { metadata: { name: node }, status: { storages: this.storages, disks: await this.#reports([guest]) } },
     ];
-    return dataByNode(guest, [node], { cluster, inventories, jobs: [], wallMs: clock.wallMs() }).get(node);
+    return dataByNode(guest, [node], { cluster, inventories, wallMs: clock.wallMs() }).get(node);
   }
 
   async close(): Promise<void> {

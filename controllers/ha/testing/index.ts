@@ -107,6 +107,7 @@ export function memoryServer(clock = new ManualClock()): WorldServer {
 }
 
 const TYPES: readonly ResourceType[] = [
+  DISK_INVENTORIES,
   CLUSTERS,
   CLUSTER_NODES,
   GUESTS,
@@ -280,13 +281,16 @@ export class CrmWorld {
     await this.apply([
       { kind: "Guest", metadata: { name }, spec: { ...(await this.get(GUESTS, name)).spec, volumes } },
       { kind: "ReplicationJob", metadata: { name: job }, spec: { guestName: name, targetNodeName: nodeName } },
+      { kind: "DiskInventory", metadata: { name: nodeName }, spec: {} },
     ]);
     const how = { fieldManager: "test", subresource: "status" } as const;
-    await client.mergePatch(GUESTS, { namespace, name }, { status: { volumes: [{ name: "root" }] } }, how);
-    const copies = [
-      { nodeName, snapshotName: "s", creationTime: rfc3339(this.clock.wallMs() - ageMs), volumeNames: ["root"] },
-    ];
-    await client.mergePatch(REPLICATION_JOBS, { namespace, name: job }, { status: { copies } }, how);
+    const { vmid = 100 } = (await this.get(GUESTS, name)).status ?? {};
+    const patch = { status: { vmid, volumes: [{ name: "root" }] } };
+    const { metadata } = await client.mergePatch(GUESTS, { namespace, name }, patch, how);
+    const dataTime = rfc3339(this.clock.wallMs() - ageMs);
+    const copy = { vmid, uid: metadata.uid, volume: "root", storageName: "tank", role: "Copy" };
+    const disks = [{ ...copy, snapshotName: "s", dataTime }];
+    await client.mergePatch(DISK_INVENTORIES, { namespace, name: nodeName }, { status: { disks } }, how);
   }
 
   /** Binds the guest to the node by patching its status. */
