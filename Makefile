@@ -70,7 +70,6 @@ generate: deps
 		charts/quorate/Chart.yaml Containerfile
 	$(NODE) crds/codegen/generate.ts
 	$(NODE) hack/charts/generate.ts
-	$(NODE) e2e/compatibility/surface.ts
 	$(NODE) hack/docs/generate.ts
 
 bench: deps

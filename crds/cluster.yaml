@@ -997,7 +997,7 @@ spec:
                   type: string
                   maxLength: 63
                   description: >-
-                    Only there while the controllers have lost the corosync key. Agents encrypt their host's key to this public key (X25519, base64), and
+                    Internal. Only there while the controllers have lost the corosync key. Agents encrypt their host's key to this public key (X25519, base64), and
                     report it in status.corosync.sealedKey.
                 nodes:
                   title: NodeCounts
@@ -1060,7 +1060,7 @@ spec:
                   type: integer
                   format: int32
                   description: >-
-                    The config.longestWatchdogTimeoutSeconds that the fence delay of the leader covers, in seconds. Absent: the leader fences no node.
+                    Internal. The config.longestWatchdogTimeoutSeconds that the fence delay of the leader covers, in seconds. Absent: the leader fences no node.
                 qdevice:
                   title: QDeviceStatus
                   type: object
@@ -1277,7 +1277,7 @@ spec:
                 notifications:
                   title: NotificationStatus
                   type: object
-                  description: What was delivered, so that a new leader neither loses nor repeats a message.
+                  description: Internal. What was delivered, so that a new leader neither loses nor repeats a message.
                   properties:
                     problems:
                       type: array

@@ -567,7 +567,7 @@ spec:
                       description: Whether swtpm is installed, and has passed a trial start.
                     trunks:
                       type: boolean
-                      description: Whether the agent supports cards that are VLAN trunks.
+                      description: Internal. Whether the agent supports cards that are VLAN trunks.
                     machineTypes:
                       type: array
                       maxItems: 64
@@ -816,7 +816,7 @@ spec:
                   title: FoundOnHost
                   type: object
                   description: >-
-                    What the host has of an earlier cluster, and what can be adopted. Only shown while no configuration is in force for the current Cluster object.
+                    Internal. What the host has of an earlier cluster, and what can be adopted. Only shown while no configuration is in force for the current Cluster object.
                   properties:
                     corosyncConf:
                       type: string
@@ -947,7 +947,7 @@ spec:
                 sought:
                   title: SoughtOnHost
                   type: object
-                  description: What the host has of Guests that have no node. Only shown while there are such Guests.
+                  description: Internal. What the host has of Guests that have no node. Only shown while there are such Guests.
                   required: [guestUids]
                   properties:
                     guestUids:
@@ -984,7 +984,7 @@ spec:
                       description: Its version.
                     movesVolumes:
                       type: boolean
-                      description: Whether it finds a disk by the Guest's status. No volume moves to another storage until all agents do.
+                      description: Internal. Whether it finds a disk by the Guest's status. No volume moves to another storage until all agents do.
                     mode:
                       type: string
                       enum: [DaemonSet, SystemdUnit]
@@ -1095,7 +1095,7 @@ spec:
                       title: FenceOrder
                       type: object
                       required: [uid, nodeName, level, boot, failures]
-                      description: What the CRM asks of the fence devices of this node. Absent when it asks nothing.
+                      description: Internal. What the CRM asks of the fence devices of this node. Absent when it asks nothing.
                       properties:
                         uid:
                           type: string
@@ -1337,7 +1337,7 @@ spec:
                   maxItems: 128
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys: [uid]
-                  description: What this node's agent has done with the fence devices of other nodes, while they are being fenced.
+                  description: Internal. What this node's agent has done with the fence devices of other nodes, while they are being fenced.
                   items:
                     title: FenceAnswer
                     type: object

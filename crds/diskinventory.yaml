@@ -153,22 +153,22 @@ spec:
                       run:
                         type: integer
                         format: int64
-                        description: The run of the guest (Guest.status.run.number) that wrote these data. Absent if the volume does not record one.
+                        description: Internal. The run of the guest (Guest.status.run.number) that wrote these data. Absent if the volume does not record one.
                       sequence:
                         type: integer
                         format: int64
-                        description: Orders the snapshots of one run.
+                        description: Internal. Orders the snapshots of one run.
                       final:
                         type: boolean
-                        description: It has everything that this run wrote.
+                        description: Internal. It has everything that this run wrote.
                       syncId:
                         type: string
                         maxLength: 64
-                        description: The synchronous session (Guest.status.synchronous.id) that the node confirms for this copy.
+                        description: Internal. The synchronous session (Guest.status.synchronous.id) that the node confirms for this copy.
                       sessionId:
                         type: string
                         maxLength: 64
-                        description: The synchronous session during which these data were current.
+                        description: Internal. The synchronous session during which these data were current.
                       includedSessionIds:
                         type: array
                         maxItems: 4
@@ -177,15 +177,15 @@ spec:
                           type: string
                           maxLength: 64
                           description: The id of a session.
-                        description: The last synchronous sessions of which these data have every write. Data that include their own session are newer than its snapshots.
+                        description: Internal. The last synchronous sessions of which these data have every write. Data that include their own session are newer than its snapshots.
                       mirrorId:
                         type: string
                         maxLength: 64
-                        description: The spec.id of its GuestMirror according to the host's ledger, if that differs from uid, as after a promotion.
+                        description: Internal. The spec.id of its GuestMirror according to the host's ledger, if that differs from uid, as after a promotion.
                       mirrorEpoch:
                         type: integer
                         format: int64
-                        description: The highest epoch in the snapshots of its mirror. Absent if it has none. Its guest may run at a second site.
+                        description: Internal. The highest epoch in the snapshots of its mirror. Absent if it has none. Its guest may run at a second site.
                       snapshotName:
                         type: string
                         maxLength: 255

@@ -2302,12 +2302,12 @@ spec:
                     requestId:
                       type: string
                       maxLength: 80
-                      description: The last value of the Guest's annotation quorate.dev/request that was accepted.
+                      description: Internal. The last value of the Guest's annotation quorate.dev/request that was accepted.
                     command:
                       title: HACommand
                       type: object
                       required: [uid, action]
-                      description: The command for the agent of its node. It is carried out once.
+                      description: Internal. The command for the agent of its node. It is carried out once.
                       properties:
                         uid:
                           type: string
@@ -2360,7 +2360,7 @@ spec:
                   type: object
                   required: [uid, outcome]
                   x-kubernetes-map-type: atomic
-                  description: The result of the command in status.lifecycle. Written by the agent.
+                  description: Internal. The result of the command in status.lifecycle. Written by the agent.
                   properties:
                     uid:
                       type: string
@@ -2401,7 +2401,7 @@ spec:
                   type: string
                   maxLength: 64
                   description: >-
-                    The Migration that gave this guest, which is not under HA, to its node, where it is started once. Written by the controllers, and
+                    Internal. The Migration that gave this guest, which is not under HA, to its node, where it is started once. Written by the controllers, and
                     removed when that Migration ends.
                 vmid:
                   type: integer
@@ -2459,7 +2459,7 @@ spec:
                     startTime:
                       type: string
                       format: date-time
-                      description: The status.startTime that it belongs to. If that differs, an agent that does not count runs has started the guest since.
+                      description: Internal. The status.startTime that it belongs to. If that differs, an agent that does not count runs has started the guest since.
                 source:
                   title: GuestSourceStatus
                   type: object
@@ -2565,7 +2565,7 @@ spec:
                 pausesWithoutTarget:
                   type: boolean
                   description: >-
-                    The guest's node applies onTargetFailure: Pause. A failover that would lose writes needs consent,
+                    Internal. The guest's node applies onTargetFailure: Pause. A failover that would lose writes needs consent,
                     even if the ReplicationJob has been changed or deleted since.
                 synchronous:
                   title: SyncRecord
@@ -2580,7 +2580,7 @@ spec:
                     id:
                       type: string
                       maxLength: 64
-                      description: Names the session, and is never used again.
+                      description: Internal. Names the session, and is never used again.
                     sourceNodeName:
                       type: string
                       maxLength: 63
@@ -2592,19 +2592,19 @@ spec:
                     run:
                       type: integer
                       format: int64
-                      description: The record is void once status.run.number differs.
+                      description: Internal. The record is void once status.run.number differs.
                     reservedRun:
                       type: integer
                       format: int64
-                      description: The record is void once status.reservedRun differs. 0 stands for none.
+                      description: Internal. The record is void once status.reservedRun differs. 0 stands for none.
                     lastInSyncId:
                       type: string
                       maxLength: 64
-                      description: The last session that was in sync. A later join that fails does not change it.
+                      description: Internal. The last session that was in sync. A later join that fails does not change it.
                     pausedAfterId:
                       type: string
                       maxLength: 64
-                      description: The last session that was in sync, if the guest has been paused since its end.
+                      description: Internal. The last session that was in sync, if the guest has been paused since its end.
                     reason:
                       type: string
                       maxLength: 63
@@ -2616,11 +2616,11 @@ spec:
                 historyTime:
                   type: string
                   format: date-time
-                  description: When the guest was last started or its disks were restored, by the API server's clock. Each run adds at least a second. It decides between two histories of the guest after an etcd restore.
+                  description: Internal. When the guest was last started or its disks were restored, by the API server's clock. Each run adds at least a second. It decides between two histories of the guest after an etcd restore.
                 fork:
                   type: object
                   title: GuestFork
-                  description: The last run that the controllers renumbered, because an abandoned history had reached its number. A failover prefers its copies to the abandoned disks.
+                  description: Internal. The last run that the controllers renumbered, because an abandoned history had reached its number. A failover prefers its copies to the abandoned disks.
                   required: [run, historyTime]
                   properties:
                     run:
@@ -2635,7 +2635,7 @@ spec:
                   type: integer
                   format: int64
                   minimum: 1
-                  description: The run number that the last live migration set aside for its target, which begins that run without the API server.
+                  description: Internal. The run number that the last live migration set aside for its target, which begins that run without the API server.
                 lock:
                   type: string
                   maxLength: 63
@@ -2649,7 +2649,7 @@ spec:
                     lock:
                       type: string
                       maxLength: 63
-                      description: The value that the agent has written to `lock`, if any. HA does not obey that value.
+                      description: Internal. The value that the agent has written to `lock`, if any. HA does not obey that value.
                     message:
                       type: string
                       maxLength: 1024
@@ -2684,11 +2684,11 @@ spec:
                       moveCount:
                         type: integer
                         format: int32
-                        description: How often it was moved to another storage.
+                        description: Internal. How often it was moved to another storage.
                       movedInRun:
                         type: integer
                         format: int32
-                        description: The value of status.run.number at its last move.
+                        description: Internal. The value of status.run.number at its last move.
                       size:
                         type: string
                         maxLength: 24
@@ -2697,14 +2697,14 @@ spec:
                         type: string
                         maxLength: 63
                         description: >-
-                          The node where the guest last ran with it, if it has run without it since. The disk there has the newest data of the volume.
+                          Internal. The node where the guest last ran with it, if it has run without it since. The disk there has the newest data of the volume.
                       unused:
                         type: boolean
-                        description: True while it is replicated before a running machine gets it. A failover creates it if the copy lacks it.
+                        description: Internal. True while it is replicated before a running machine gets it. A failover creates it if the copy lacks it.
                       detached:
                         type: boolean
                         description: >-
-                          True from its removal from a running machine until the machine gets it again. Meanwhile, the guest starts without it on other
+                          Internal. True from its removal from a running machine until the machine gets it again. Meanwhile, the guest starts without it on other
                           nodes than lastNodeName.
                 addresses:
                   type: array
@@ -2727,7 +2727,7 @@ spec:
                     revision:
                       type: integer
                       format: int32
-                      description: Grows with each change. Of two records, the one with the higher revision counts.
+                      description: Internal. Grows with each change. Of two records, the one with the higher revision counts.
                     machineType:
                       type: string
                       maxLength: 63

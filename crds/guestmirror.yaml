@@ -177,35 +177,35 @@ spec:
                 request:
                   type: string
                   maxLength: 64
-                  description: Uid of the planned Promotion here that asks the peer for the guest.
+                  description: Internal. Uid of the planned Promotion here that asks the peer for the guest.
                 catchUp:
                   type: boolean
-                  description: With request, the peer is to send what it has, but not to stop the guest yet.
+                  description: Internal. With request, the peer is to send what it has, but not to stop the guest yet.
                 caughtUp:
                   type: string
                   maxLength: 64
-                  description: 'At a primary: the request of the peer after which a run has completed.'
+                  description: 'Internal. At a primary: the request of the peer after which a run has completed.'
                 obstacle:
                   type: string
                   maxLength: 1024
-                  description: 'At a primary: why the guest cannot be stopped or sent for a planned promotion.'
+                  description: 'Internal. At a primary: why the guest cannot be stopped or sent for a planned promotion.'
                 needsDefinition:
                   type: boolean
-                  description: Its Guest is missing and the peer is a standby, so it asks the peer for the definition.
+                  description: Internal. Its Guest is missing and the peer is a standby, so it asks the peer for the definition.
                 handover:
                   type: string
                   maxLength: 64
-                  description: Identifies the handover that this site is making.
+                  description: Internal. Identifies the handover that this site is making.
                 contactRequest:
                   type: string
                   maxLength: 64
-                  description: Changes whenever what the peer reported may be outdated. peer.answers echoes it.
+                  description: Internal. Changes whenever what the peer reported may be outdated. peer.answers echoes it.
                 clearance:
                   title: MirrorClearance
                   type: object
                   required: [witnesses]
                   x-kubernetes-map-type: atomic
-                  description: The guest may start while one of the witnesses is up. Absent while the site waits for its peer.
+                  description: Internal. The guest may start while one of the witnesses is up. Absent while the site waits for its peer.
                   properties:
                     witnesses:
                       type: array
@@ -330,22 +330,22 @@ spec:
                 definition:
                   type: string
                   maxLength: 262144
-                  description: 'At a primary: the Guest and its HA settings in JSON, as they are sent to the peer.'
+                  description: 'Internal. At a primary: the Guest and its HA settings in JSON, as they are sent to the peer.'
                 copiedDefinition:
                   type: string
                   maxLength: 262144
-                  description: 'At a standby: the last definition of the peer that was acceptable, and whose volumes are all here. An unplanned Promotion falls back on it.'
+                  description: 'Internal. At a standby: the last definition of the peer that was acceptable, and whose volumes are all here. An unplanned Promotion falls back on it.'
                 laggingDefinition:
                   type: string
                   maxLength: 262144
-                  description: 'At a standby: the previous `copiedDefinition`, while a second copy still has a volume that was removed since.'
+                  description: 'Internal. At a standby: the previous `copiedDefinition`, while a second copy still has a volume that was removed since.'
                 promotedDataTime:
                   type: string
                   format: date-time
-                  description: 'While it is Promoting: the time of the copy that it took over. A node with an older one does not stand in.'
+                  description: 'Internal. While it is Promoting: the time of the copy that it took over. A node with an older one does not stand in.'
                 selected:
                   type: boolean
-                  description: Whether a Mirror at this site has or had the guest. Then the sending stops without one.
+                  description: Internal. Whether a Mirror at this site has or had the guest. Then the sending stops without one.
                 nextSyncTime:
                   type: string
                   format: date-time
@@ -357,7 +357,7 @@ spec:
                 sourceDataTime:
                   type: string
                   format: date-time
-                  description: The dataTime by the clock of the site that wrote the data, if that clock differs from this site's.
+                  description: Internal. The dataTime by the clock of the site that wrote the data, if that clock differs from this site's.
                 peer:
                   title: PeerStatement
                   type: object
@@ -384,21 +384,21 @@ spec:
                     request:
                       type: string
                       maxLength: 64
-                      description: Its planned Promotion that asks for the guest.
+                      description: Internal. Its planned Promotion that asks for the guest.
                     catchUp:
                       type: boolean
-                      description: It does not want the guest stopped yet.
+                      description: Internal. It does not want the guest stopped yet.
                     caughtUp:
                       type: string
                       maxLength: 64
-                      description: The request after which it has completed a run.
+                      description: Internal. The request after which it has completed a run.
                     obstacle:
                       type: string
                       maxLength: 1024
-                      description: Why it cannot stop the guest. A standby sets it if an etcd restore erased its promotion.
+                      description: Internal. Why it cannot stop the guest. A standby sets it if an etcd restore erased its promotion.
                     needsDefinition:
                       type: boolean
-                      description: Its Guest is missing, so it asks for the definition.
+                      description: Internal. Its Guest is missing, so it asks for the definition.
                     nodeName:
                       type: string
                       maxLength: 63
@@ -417,16 +417,16 @@ spec:
                     snapshotName:
                       type: string
                       maxLength: 255
-                      description: The last snapshot that it sent completely.
+                      description: Internal. The last snapshot that it sent completely.
                     mirrorName:
                       type: string
                       maxLength: 40
-                      description: The Mirror that has the guest.
+                      description: Internal. The Mirror that has the guest.
                     settings:
                       title: MirrorSettings
                       type: object
                       x-kubernetes-map-type: atomic
-                      description: Its settings.
+                      description: Internal. Its settings.
                       properties:
                         schedule:
                           type: string
@@ -534,19 +534,19 @@ spec:
                     definition:
                       type: string
                       maxLength: 262144
-                      description: The Guest and its HA settings in JSON. It is data until a Promotion here has checked it.
+                      description: Internal. The Guest and its HA settings in JSON. It is data until a Promotion here has checked it.
                     answers:
                       type: string
                       maxLength: 64
-                      description: The contactRequest that the agent had read before it received this.
+                      description: Internal. The contactRequest that the agent had read before it received this.
                     heardTime:
                       type: string
                       format: date-time
-                      description: When an agent first received this.
+                      description: Internal. When an agent first received this.
                 peerAlive:
                   type: string
                   maxLength: 64
-                  description: The contactRequest after which an agent of the peer answered, but gave no statement. That site is not off.
+                  description: Internal. The contactRequest after which an agent of the peer answered, but gave no statement. That site is not off.
                 sent:
                   title: MirrorRun
                   type: object
@@ -559,7 +559,7 @@ spec:
                       format: int32
                       minimum: 0
                       maximum: 1000000000
-                      description: The epoch in which it ran.
+                      description: Internal. The epoch in which it ran.
                     snapshotName:
                       type: string
                       maxLength: 255
@@ -571,11 +571,11 @@ spec:
                     handover:
                       type: string
                       maxLength: 64
-                      description: 'Of the last run of a handover, which began in the phase Sending: status.handover.'
+                      description: 'Internal. Of the last run of a handover, which began in the phase Sending: status.handover.'
                     runNow:
                       type: string
                       maxLength: 64
-                      description: The settings.runNow for which it ran.
+                      description: Internal. The settings.runNow for which it ran.
                     bytes:
                       type: integer
                       format: int64
@@ -645,7 +645,7 @@ spec:
                         format: int32
                         minimum: 0
                         maximum: 1000000000
-                        description: The epoch that they record.
+                        description: Internal. The epoch that they record.
                       snapshotName:
                         type: string
                         maxLength: 255
@@ -657,20 +657,20 @@ spec:
                       sourceDataTime:
                         type: string
                         format: date-time
-                        description: The dataTime by the clock of the site that wrote the data, if that clock differs from this site's.
+                        description: Internal. The dataTime by the clock of the site that wrote the data, if that clock differs from this site's.
                       run:
                         type: integer
                         format: int64
-                        description: The highest run of the guest that they record.
+                        description: Internal. The highest run of the guest that they record.
                       volumeCount:
                         type: integer
                         format: int32
-                        description: How many volumes the mirror's run of `snapshotName` had. Absent for other snapshots.
+                        description: Internal. How many volumes the mirror's run of `snapshotName` had. Absent for other snapshots.
                       volumeNames:
                         type: array
                         maxItems: 64
                         x-kubernetes-list-type: atomic
-                        description: The volumes that are complete.
+                        description: Internal. The volumes that are complete.
                         items:
                           type: string
                           maxLength: 63

@@ -227,12 +227,12 @@ spec:
                 requestId:
                   type: string
                   maxLength: 80
-                  description: The last value of the Guest's annotation quorate.dev/request that was accepted.
+                  description: Internal. The last value of the Guest's annotation quorate.dev/request that was accepted.
                 command:
                   title: HACommand
                   type: object
                   required: [uid, action]
-                  description: The command for the agent of its node. It is carried out once.
+                  description: Internal. The command for the agent of its node. It is carried out once.
                   properties:
                     uid:
                       type: string
@@ -285,7 +285,7 @@ spec:
                   type: object
                   required: [uid, outcome]
                   x-kubernetes-map-type: atomic
-                  description: The result of the last command. Written by the agent.
+                  description: Internal. The result of the last command. Written by the agent.
                   properties:
                     uid:
                       type: string

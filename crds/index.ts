@@ -392,6 +392,6 @@ function namespaced(
   return { apiVersion: API_VERSION, kind, plural, namespaced: true };
 }
 
-export { schemaOf, type ValidationRule } from "./manifests.ts";
+export { isInternal, schemaOf, type ValidationRule } from "./manifests.ts";
 export { fenceTimeouts } from "./rules/fence-timeouts.ts";
 export { toYaml } from "./rules/yaml.ts";

@@ -113,3 +113,8 @@ export function schemaOf(manifest: CrdManifest): Schema {
   if (version === undefined) throw new Error(`${manifest.metadata.name} stores no version`);
   return version.schema.openAPIV3Schema;
 }
+
+/** Whether a status field, with all below it, is protocol state, which any release may change or remove. */
+export function isInternal({ description = "" }: Schema): boolean {
+  return description.startsWith("Internal.");
+}

@@ -584,8 +584,8 @@ export interface ClusterStatus {
    */
   config?: ConfigStatus;
   /**
-   * Only there while the controllers have lost the corosync key. Agents encrypt their host's key to this public key
-   * (X25519, base64), and report it in status.corosync.sealedKey.
+   * Internal. Only there while the controllers have lost the corosync key. Agents encrypt their host's key to this
+   * public key (X25519, base64), and report it in status.corosync.sealedKey.
    */
   keyRecipient?: string;
   /**
@@ -602,8 +602,8 @@ export interface ClusterStatus {
    */
   leader?: string;
   /**
-   * The config.longestWatchdogTimeoutSeconds that the fence delay of the leader covers, in seconds. Absent: the leader
-   * fences no node.
+   * Internal. The config.longestWatchdogTimeoutSeconds that the fence delay of the leader covers, in seconds. Absent:
+   * the leader fences no node.
    */
   awaitedWatchdogTimeoutSeconds?: number;
   /**
@@ -628,7 +628,7 @@ export interface ClusterStatus {
    */
   rollout?: RolloutStatus;
   /**
-   * What was delivered, so that a new leader neither loses nor repeats a message.
+   * Internal. What was delivered, so that a new leader neither loses nor repeats a message.
    */
   notifications?: NotificationStatus;
   /**
@@ -970,7 +970,7 @@ export interface RolloutStatus {
 }
 
 /**
- * What was delivered, so that a new leader neither loses nor repeats a message.
+ * Internal. What was delivered, so that a new leader neither loses nor repeats a message.
  */
 export interface NotificationStatus {
   /**
@@ -1369,12 +1369,12 @@ export interface ClusterNodeStatus {
    */
   corosync?: CorosyncStatus;
   /**
-   * What the host has of an earlier cluster, and what can be adopted. Only shown while no configuration is in force for
-   * the current Cluster object.
+   * Internal. What the host has of an earlier cluster, and what can be adopted. Only shown while no configuration is in
+   * force for the current Cluster object.
    */
   found?: FoundOnHost;
   /**
-   * What the host has of Guests that have no node. Only shown while there are such Guests.
+   * Internal. What the host has of Guests that have no node. Only shown while there are such Guests.
    */
   sought?: SoughtOnHost;
   /**
@@ -1394,7 +1394,7 @@ export interface ClusterNodeStatus {
    */
   fence?: FenceStatus;
   /**
-   * What this node's agent has done with the fence devices of other nodes, while they are being fenced.
+   * Internal. What this node's agent has done with the fence devices of other nodes, while they are being fenced.
    */
   fenceAnswers?: FenceAnswer[];
   /**
@@ -1556,7 +1556,7 @@ export interface NodeMachines {
    */
   tpm?: boolean;
   /**
-   * Whether the agent supports cards that are VLAN trunks.
+   * Internal. Whether the agent supports cards that are VLAN trunks.
    */
   trunks?: boolean;
   /**
@@ -1786,8 +1786,8 @@ export interface ConfigLoad {
 }
 
 /**
- * What the host has of an earlier cluster, and what can be adopted. Only shown while no configuration is in force for
- * the current Cluster object.
+ * Internal. What the host has of an earlier cluster, and what can be adopted. Only shown while no configuration is in
+ * force for the current Cluster object.
  */
 export interface FoundOnHost {
   /**
@@ -1907,7 +1907,7 @@ export interface FoundDisk {
 }
 
 /**
- * What the host has of Guests that have no node. Only shown while there are such Guests.
+ * Internal. What the host has of Guests that have no node. Only shown while there are such Guests.
  */
 export interface SoughtOnHost {
   /**
@@ -1938,7 +1938,7 @@ export interface AgentStatus {
    */
   version?: string;
   /**
-   * Whether it finds a disk by the Guest's status. No volume moves to another storage until all agents do.
+   * Internal. Whether it finds a disk by the Guest's status. No volume moves to another storage until all agents do.
    */
   movesVolumes?: boolean;
   /**
@@ -2041,7 +2041,7 @@ export interface FenceStatus {
    */
   proofReasons?: string[];
   /**
-   * What the CRM asks of the fence devices of this node. Absent when it asks nothing.
+   * Internal. What the CRM asks of the fence devices of this node. Absent when it asks nothing.
    */
   order?: FenceOrder;
   /**
@@ -2051,7 +2051,7 @@ export interface FenceStatus {
 }
 
 /**
- * What the CRM asks of the fence devices of this node. Absent when it asks nothing.
+ * Internal. What the CRM asks of the fence devices of this node. Absent when it asks nothing.
  */
 export interface FenceOrder {
   /**
@@ -3791,12 +3791,12 @@ export interface GuestStatus {
    */
   lifecycle?: GuestLifecycle;
   /**
-   * The result of the command in status.lifecycle. Written by the agent.
+   * Internal. The result of the command in status.lifecycle. Written by the agent.
    */
   commandResult?: HAResult;
   /**
-   * The Migration that gave this guest, which is not under HA, to its node, where it is started once. Written by the
-   * controllers, and removed when that Migration ends.
+   * Internal. The Migration that gave this guest, which is not under HA, to its node, where it is started once. Written
+   * by the controllers, and removed when that Migration ends.
    */
   migrationUid?: string;
   /**
@@ -3852,8 +3852,8 @@ export interface GuestStatus {
    */
   volumeSources?: VolumeSourceStatus[];
   /**
-   * The guest's node applies onTargetFailure: Pause. A failover that would lose writes needs consent, even if the
-   * ReplicationJob has been changed or deleted since.
+   * Internal. The guest's node applies onTargetFailure: Pause. A failover that would lose writes needs consent, even if
+   * the ReplicationJob has been changed or deleted since.
    */
   pausesWithoutTarget?: boolean;
   /**
@@ -3862,17 +3862,18 @@ export interface GuestStatus {
    */
   synchronous?: SyncRecord;
   /**
-   * When the guest was last started or its disks were restored, by the API server's clock. Each run adds at least a
-   * second. It decides between two histories of the guest after an etcd restore.
+   * Internal. When the guest was last started or its disks were restored, by the API server's clock. Each run adds at
+   * least a second. It decides between two histories of the guest after an etcd restore.
    */
   historyTime?: string;
   /**
-   * The last run that the controllers renumbered, because an abandoned history had reached its number. A failover
-   * prefers its copies to the abandoned disks.
+   * Internal. The last run that the controllers renumbered, because an abandoned history had reached its number. A
+   * failover prefers its copies to the abandoned disks.
    */
   fork?: GuestFork;
   /**
-   * The run number that the last live migration set aside for its target, which begins that run without the API server.
+   * Internal. The run number that the last live migration set aside for its target, which begins that run without the
+   * API server.
    */
   reservedRun?: number;
   /**
@@ -3948,11 +3949,11 @@ export interface GuestLifecycle {
    */
   lastTransitionTime?: string;
   /**
-   * The last value of the Guest's annotation quorate.dev/request that was accepted.
+   * Internal. The last value of the Guest's annotation quorate.dev/request that was accepted.
    */
   requestId?: string;
   /**
-   * The command for the agent of its node. It is carried out once.
+   * Internal. The command for the agent of its node. It is carried out once.
    */
   command: HACommand;
 }
@@ -3997,7 +3998,7 @@ export const HAState = [
 ] as const;
 
 /**
- * The command for the agent of its node. It is carried out once.
+ * Internal. The command for the agent of its node. It is carried out once.
  */
 export interface HACommand {
   /**
@@ -4061,7 +4062,7 @@ export interface ChosenData {
 }
 
 /**
- * The result of the command in status.lifecycle. Written by the agent.
+ * Internal. The result of the command in status.lifecycle. Written by the agent.
  */
 export interface HAResult {
   /**
@@ -4125,8 +4126,8 @@ export interface GuestRun {
    */
   number: number;
   /**
-   * The status.startTime that it belongs to. If that differs, an agent that does not count runs has started the guest
-   * since.
+   * Internal. The status.startTime that it belongs to. If that differs, an agent that does not count runs has started
+   * the guest since.
    */
   startTime?: string;
 }
@@ -4239,7 +4240,7 @@ export interface SyncRecord {
    */
   state: "Joining" | "InSync" | "OutOfSync";
   /**
-   * Names the session, and is never used again.
+   * Internal. Names the session, and is never used again.
    */
   id?: string;
   /**
@@ -4251,19 +4252,19 @@ export interface SyncRecord {
    */
   targetNodeName?: string;
   /**
-   * The record is void once status.run.number differs.
+   * Internal. The record is void once status.run.number differs.
    */
   run?: number;
   /**
-   * The record is void once status.reservedRun differs. 0 stands for none.
+   * Internal. The record is void once status.reservedRun differs. 0 stands for none.
    */
   reservedRun?: number;
   /**
-   * The last session that was in sync. A later join that fails does not change it.
+   * Internal. The last session that was in sync. A later join that fails does not change it.
    */
   lastInSyncId?: string;
   /**
-   * The last session that was in sync, if the guest has been paused since its end.
+   * Internal. The last session that was in sync, if the guest has been paused since its end.
    */
   pausedAfterId?: string;
   /**
@@ -4277,8 +4278,8 @@ export interface SyncRecord {
 }
 
 /**
- * The last run that the controllers renumbered, because an abandoned history had reached its number. A failover
- * prefers its copies to the abandoned disks.
+ * Internal. The last run that the controllers renumbered, because an abandoned history had reached its number. A
+ * failover prefers its copies to the abandoned disks.
  */
 export interface GuestFork {
   /**
@@ -4297,7 +4298,7 @@ export interface GuestFork {
  */
 export interface LockHolder {
   /**
-   * The value that the agent has written to `lock`, if any. HA does not obey that value.
+   * Internal. The value that the agent has written to `lock`, if any. HA does not obey that value.
    */
   lock?: string;
   /**
@@ -4319,11 +4320,11 @@ export interface GuestVolumeStatus {
    */
   storageName?: string;
   /**
-   * How often it was moved to another storage.
+   * Internal. How often it was moved to another storage.
    */
   moveCount?: number;
   /**
-   * The value of status.run.number at its last move.
+   * Internal. The value of status.run.number at its last move.
    */
   movedInRun?: number;
   /**
@@ -4331,17 +4332,17 @@ export interface GuestVolumeStatus {
    */
   size?: string;
   /**
-   * The node where the guest last ran with it, if it has run without it since. The disk there has the newest data of the
-   * volume.
+   * Internal. The node where the guest last ran with it, if it has run without it since. The disk there has the newest
+   * data of the volume.
    */
   lastNodeName?: string;
   /**
-   * True while it is replicated before a running machine gets it. A failover creates it if the copy lacks it.
+   * Internal. True while it is replicated before a running machine gets it. A failover creates it if the copy lacks it.
    */
   unused?: boolean;
   /**
-   * True from its removal from a running machine until the machine gets it again. Meanwhile, the guest starts without it
-   * on other nodes than lastNodeName.
+   * Internal. True from its removal from a running machine until the machine gets it again. Meanwhile, the guest starts
+   * without it on other nodes than lastNodeName.
    */
   detached?: boolean;
 }
@@ -4352,7 +4353,7 @@ export interface GuestVolumeStatus {
  */
 export interface GuestHardware {
   /**
-   * Grows with each change. Of two records, the one with the higher revision counts.
+   * Internal. Grows with each change. Of two records, the one with the higher revision counts.
    */
   revision: number;
   /**
@@ -5256,15 +5257,15 @@ export interface HAResourceStatus {
    */
   message?: string;
   /**
-   * The last value of the Guest's annotation quorate.dev/request that was accepted.
+   * Internal. The last value of the Guest's annotation quorate.dev/request that was accepted.
    */
   requestId?: string;
   /**
-   * The command for the agent of its node. It is carried out once.
+   * Internal. The command for the agent of its node. It is carried out once.
    */
   command?: HACommand;
   /**
-   * The result of the last command. Written by the agent.
+   * Internal. The result of the last command. Written by the agent.
    */
   result?: HAResult;
   /**
@@ -5854,7 +5855,7 @@ export interface ReplicationJobStatus {
    */
   copies?: ReplicaCopy[];
   /**
-   * Identity, on the first volume, of the snapshot that the last run sent from; absent when it was full.
+   * Internal. Identity, on the first volume, of the snapshot that the last run sent from; absent when it was full.
    */
   baseGuid?: string;
   /**
@@ -5974,7 +5975,7 @@ export interface ReplicaCopy {
    */
   missingSnapshotNames?: string[];
   /**
-   * The volumes that it has. Absent if an earlier release made it.
+   * Internal. The volumes that it has. Absent if an earlier release made it.
    */
   volumeNames?: string[];
 }
@@ -6458,36 +6459,39 @@ export interface DiskReport {
    */
   role: DiskRole;
   /**
-   * The run of the guest (Guest.status.run.number) that wrote these data. Absent if the volume does not record one.
+   * Internal. The run of the guest (Guest.status.run.number) that wrote these data. Absent if the volume does not record
+   * one.
    */
   run?: number;
   /**
-   * Orders the snapshots of one run.
+   * Internal. Orders the snapshots of one run.
    */
   sequence?: number;
   /**
-   * It has everything that this run wrote.
+   * Internal. It has everything that this run wrote.
    */
   final?: boolean;
   /**
-   * The synchronous session (Guest.status.synchronous.id) that the node confirms for this copy.
+   * Internal. The synchronous session (Guest.status.synchronous.id) that the node confirms for this copy.
    */
   syncId?: string;
   /**
-   * The synchronous session during which these data were current.
+   * Internal. The synchronous session during which these data were current.
    */
   sessionId?: string;
   /**
-   * The last synchronous sessions of which these data have every write. Data that include their own session are newer
-   * than its snapshots.
+   * Internal. The last synchronous sessions of which these data have every write. Data that include their own session
+   * are newer than its snapshots.
    */
   includedSessionIds?: string[];
   /**
-   * The spec.id of its GuestMirror according to the host's ledger, if that differs from uid, as after a promotion.
+   * Internal. The spec.id of its GuestMirror according to the host's ledger, if that differs from uid, as after a
+   * promotion.
    */
   mirrorId?: string;
   /**
-   * The highest epoch in the snapshots of its mirror. Absent if it has none. Its guest may run at a second site.
+   * Internal. The highest epoch in the snapshots of its mirror. Absent if it has none. Its guest may run at a second
+   * site.
    */
   mirrorEpoch?: number;
   /**
@@ -8305,35 +8309,35 @@ export interface GuestMirrorStatus {
    */
   refusal?: string;
   /**
-   * Uid of the planned Promotion here that asks the peer for the guest.
+   * Internal. Uid of the planned Promotion here that asks the peer for the guest.
    */
   request?: string;
   /**
-   * With request, the peer is to send what it has, but not to stop the guest yet.
+   * Internal. With request, the peer is to send what it has, but not to stop the guest yet.
    */
   catchUp?: boolean;
   /**
-   * At a primary: the request of the peer after which a run has completed.
+   * Internal. At a primary: the request of the peer after which a run has completed.
    */
   caughtUp?: string;
   /**
-   * At a primary: why the guest cannot be stopped or sent for a planned promotion.
+   * Internal. At a primary: why the guest cannot be stopped or sent for a planned promotion.
    */
   obstacle?: string;
   /**
-   * Its Guest is missing and the peer is a standby, so it asks the peer for the definition.
+   * Internal. Its Guest is missing and the peer is a standby, so it asks the peer for the definition.
    */
   needsDefinition?: boolean;
   /**
-   * Identifies the handover that this site is making.
+   * Internal. Identifies the handover that this site is making.
    */
   handover?: string;
   /**
-   * Changes whenever what the peer reported may be outdated. peer.answers echoes it.
+   * Internal. Changes whenever what the peer reported may be outdated. peer.answers echoes it.
    */
   contactRequest?: string;
   /**
-   * The guest may start while one of the witnesses is up. Absent while the site waits for its peer.
+   * Internal. The guest may start while one of the witnesses is up. Absent while the site waits for its peer.
    */
   clearance?: MirrorClearance;
   /**
@@ -8345,24 +8349,25 @@ export interface GuestMirrorStatus {
    */
   settings?: MirrorSettings;
   /**
-   * At a primary: the Guest and its HA settings in JSON, as they are sent to the peer.
+   * Internal. At a primary: the Guest and its HA settings in JSON, as they are sent to the peer.
    */
   definition?: string;
   /**
-   * At a standby: the last definition of the peer that was acceptable, and whose volumes are all here. An unplanned
-   * Promotion falls back on it.
+   * Internal. At a standby: the last definition of the peer that was acceptable, and whose volumes are all here. An
+   * unplanned Promotion falls back on it.
    */
   copiedDefinition?: string;
   /**
-   * At a standby: the previous `copiedDefinition`, while a second copy still has a volume that was removed since.
+   * Internal. At a standby: the previous `copiedDefinition`, while a second copy still has a volume that was removed
+   * since.
    */
   laggingDefinition?: string;
   /**
-   * While it is Promoting: the time of the copy that it took over. A node with an older one does not stand in.
+   * Internal. While it is Promoting: the time of the copy that it took over. A node with an older one does not stand in.
    */
   promotedDataTime?: string;
   /**
-   * Whether a Mirror at this site has or had the guest. Then the sending stops without one.
+   * Internal. Whether a Mirror at this site has or had the guest. Then the sending stops without one.
    */
   selected?: boolean;
   /**
@@ -8374,7 +8379,7 @@ export interface GuestMirrorStatus {
    */
   dataTime?: string;
   /**
-   * The dataTime by the clock of the site that wrote the data, if that clock differs from this site's.
+   * Internal. The dataTime by the clock of the site that wrote the data, if that clock differs from this site's.
    */
   sourceDataTime?: string;
   /**
@@ -8382,7 +8387,7 @@ export interface GuestMirrorStatus {
    */
   peer?: PeerStatement;
   /**
-   * The contactRequest after which an agent of the peer answered, but gave no statement. That site is not off.
+   * Internal. The contactRequest after which an agent of the peer answered, but gave no statement. That site is not off.
    */
   peerAlive?: string;
   /**
@@ -8447,7 +8452,7 @@ export interface MirroredVolume {
 }
 
 /**
- * The guest may start while one of the witnesses is up. Absent while the site waits for its peer.
+ * Internal. The guest may start while one of the witnesses is up. Absent while the site waits for its peer.
  */
 export interface MirrorClearance {
   /**
@@ -8518,23 +8523,23 @@ export interface PeerStatement {
    */
   epoch: number;
   /**
-   * Its planned Promotion that asks for the guest.
+   * Internal. Its planned Promotion that asks for the guest.
    */
   request?: string;
   /**
-   * It does not want the guest stopped yet.
+   * Internal. It does not want the guest stopped yet.
    */
   catchUp?: boolean;
   /**
-   * The request after which it has completed a run.
+   * Internal. The request after which it has completed a run.
    */
   caughtUp?: string;
   /**
-   * Why it cannot stop the guest. A standby sets it if an etcd restore erased its promotion.
+   * Internal. Why it cannot stop the guest. A standby sets it if an etcd restore erased its promotion.
    */
   obstacle?: string;
   /**
-   * Its Guest is missing, so it asks for the definition.
+   * Internal. Its Guest is missing, so it asks for the definition.
    */
   needsDefinition?: boolean;
   /**
@@ -8554,27 +8559,27 @@ export interface PeerStatement {
    */
   running?: boolean;
   /**
-   * The last snapshot that it sent completely.
+   * Internal. The last snapshot that it sent completely.
    */
   snapshotName?: string;
   /**
-   * The Mirror that has the guest.
+   * Internal. The Mirror that has the guest.
    */
   mirrorName?: string;
   /**
-   * Its settings.
+   * Internal. Its settings.
    */
   settings?: MirrorSettings;
   /**
-   * The Guest and its HA settings in JSON. It is data until a Promotion here has checked it.
+   * Internal. The Guest and its HA settings in JSON. It is data until a Promotion here has checked it.
    */
   definition?: string;
   /**
-   * The contactRequest that the agent had read before it received this.
+   * Internal. The contactRequest that the agent had read before it received this.
    */
   answers?: string;
   /**
-   * When an agent first received this.
+   * Internal. When an agent first received this.
    */
   heardTime?: string;
 }
@@ -8584,7 +8589,7 @@ export interface PeerStatement {
  */
 export interface MirrorRun {
   /**
-   * The epoch in which it ran.
+   * Internal. The epoch in which it ran.
    */
   epoch: number;
   /**
@@ -8596,11 +8601,11 @@ export interface MirrorRun {
    */
   dataTime: string;
   /**
-   * Of the last run of a handover, which began in the phase Sending: status.handover.
+   * Internal. Of the last run of a handover, which began in the phase Sending: status.handover.
    */
   handover?: string;
   /**
-   * The settings.runNow for which it ran.
+   * Internal. The settings.runNow for which it ran.
    */
   runNow?: string;
   /**
@@ -8666,7 +8671,7 @@ export interface MirrorVolumes {
    */
   role?: MirrorRole;
   /**
-   * The epoch that they record.
+   * Internal. The epoch that they record.
    */
   epoch?: number;
   /**
@@ -8678,19 +8683,19 @@ export interface MirrorVolumes {
    */
   dataTime?: string;
   /**
-   * The dataTime by the clock of the site that wrote the data, if that clock differs from this site's.
+   * Internal. The dataTime by the clock of the site that wrote the data, if that clock differs from this site's.
    */
   sourceDataTime?: string;
   /**
-   * The highest run of the guest that they record.
+   * Internal. The highest run of the guest that they record.
    */
   run?: number;
   /**
-   * How many volumes the mirror's run of `snapshotName` had. Absent for other snapshots.
+   * Internal. How many volumes the mirror's run of `snapshotName` had. Absent for other snapshots.
    */
   volumeCount?: number;
   /**
-   * The volumes that are complete.
+   * Internal. The volumes that are complete.
    */
   volumeNames?: string[];
   /**

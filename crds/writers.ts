@@ -1,7 +1,7 @@
 /**
  * The table of writers: which controller or agent writes which fields of which kind, under which field manager. Each
  * field has one writer. Writes that are not in the table are refused (`controllers/runtime/execute.ts`). The table in
- * docs/reference/api/writers.md is made of this one.
+ * docs/internals/writers.md is made of this one.
  */
 
 import {

@@ -5,12 +5,14 @@ import { join } from "node:path";
 import { before, describe, it } from "node:test";
 import { execa } from "execa";
 import { load } from "js-yaml";
+import { metricEntries } from "../../e2e/compatibility/surface-names.ts";
+import { readSources } from "../../e2e/compatibility/syntax.ts";
 import { ensureHostPackages } from "../../e2e/lab/index.ts";
 
 const read = (path) => readFileSync(join(import.meta.dirname, path), "utf8");
 const RULES = join(import.meta.dirname, "files/alerts.yaml");
 const alerts = load(read("files/alerts.yaml")).groups.flatMap(({ rules }) => rules);
-const surface = read("../../e2e/compatibility/surface.txt");
+const surface = metricEntries(readSources(join(import.meta.dirname, "../.."))).join("\n");
 const [FUTURE, PAST] = [1e9, -1e6];
 
 /** For each alert: a value of its metric that is fine, one that is not, and the labels that the rule selects. */

@@ -14,7 +14,7 @@ export async function generatedFiles(): Promise<Map<string, string>> {
   const manifests = crdManifests();
   const files = new Map([...templateSchemaFiles(), ["crds/types.ts", await renderTypes(manifests)]]);
   for (const [name, text] of renderReference(manifests)) files.set(`docs/reference/api/${name}`, text);
-  files.set("docs/reference/api/writers.md", writersPage());
+  files.set("docs/internals/writers.md", writersPage());
   return files;
 }
 

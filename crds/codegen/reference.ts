@@ -1,6 +1,6 @@
 /** Renders the API reference: one page per kind, with its fields, validation rules and printer columns. */
 import { FORMER_NAMES, FORMER_SHORT_NAMES, remedyOf } from "../former-names.ts";
-import { type CrdManifest, type Schema, schemaOf } from "../manifests.ts";
+import { type CrdManifest, isInternal, type Schema, schemaOf } from "../manifests.ts";
 
 const generated = "<!-- Generated from crds/*.yaml by `node crds/codegen/generate.ts`. Do not edit. -->";
 
@@ -99,6 +99,7 @@ function page(manifest: CrdManifest): string {
 }
 
 function section(part: string, schema: Schema): string[] {
+  const internal = internalPaths("", schema).map((path) => `\`${path}\``);
   return [
     `## ${part}`,
     "",
@@ -108,11 +109,20 @@ function section(part: string, schema: Schema): string[] {
     "|---|---|---|",
     ...rows("", schema),
     "",
+    ...(internal.length === 0 ? [] : [`[Internal](../versions.md#internal-state): ${internal.join(", ")}.`, ""]),
   ];
+}
+
+function internalPaths(prefix: string, schema: Schema): string[] {
+  return Object.entries(schema.properties ?? {}).flatMap(([name, property]) => {
+    if (isInternal(property)) return [`${prefix}${name}`];
+    return internalPaths(`${prefix}${name}${property.items ? "[]" : ""}.`, property.items ?? property);
+  });
 }
 
 function rows(prefix: string, schema: Schema): string[] {
   return Object.entries(schema.properties ?? {}).flatMap(([name, property]) => {
+    if (isInternal(property)) return [];
     const path = `${prefix}${name}`;
     const needed = schema.required?.includes(name) ? ", required" : "";
     const row = `| \`${path}\` | ${typeOf(property)}${needed} | ${text(property.description ?? "")} |`;

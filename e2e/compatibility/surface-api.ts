@@ -2,7 +2,7 @@
 import { globSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { load } from "js-yaml";
-import { type CrdManifest, type Schema, schemaOf } from "../../crds/index.ts";
+import { type CrdManifest, isInternal, type Schema, schemaOf } from "../../crds/index.ts";
 
 /** The definitions in crds/, not the chart's copies, which may be older. */
 export function definitionsOf(root: string): CrdManifest[] {
@@ -36,6 +36,7 @@ export function chartEntries(root: string): string[] {
  * @param isInput users write it
  */
 function schemaEntries(what: string, path: string, schema: Schema, isInput: boolean): string[] {
+  if (isInternal(schema)) return [];
   const children = Object.entries(schema.properties ?? {}).flatMap(([name, child]) => [
     ...(isInput && !schema.required?.includes(name) ? [`${what} ${path}.${name} optional`] : []),
     ...schemaEntries(what, `${path}.${name}`, child, isInput),

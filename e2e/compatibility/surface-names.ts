@@ -8,8 +8,7 @@ const CAMEL_CASE = /^[A-Z][A-Za-z0-9]+$/;
 const writers = (sources: readonly Source[]) =>
   sources.filter(
     ({ file }) =>
-      /^(agent|controllers(?!\/relay\/)|crds|keeper|(lib\/)?(corosync|kube|schedule))\//.test(file) &&
-      !/\/types\.ts$/.test(file),
+      /^(agent|controllers(?!\/relay\/)|crds|lib\/(corosync|kube|schedule))\//.test(file) && !/\/types\.ts$/.test(file),
   );
 
 /** The Prometheus type that each function of lib/kube/metrics.ts creates. */

@@ -5,17 +5,9 @@ import { listed, surfaceOf } from "./surface.ts";
 
 const surface = await surfaceOf(ROOT);
 
-test("nothing of the released surface is gone or has changed; add the new beside the old", () => {
+test("the released surface is kept; to break a line, delete it and give the upgrade step in CHANGELOG.md", () => {
   assert.deepEqual(
     listed().filter((entry) => !surface.keeps(entry)),
-    [],
-  );
-});
-
-test("surface.txt lists what was added; if not, run: make generate", () => {
-  const list = new Set(listed());
-  assert.deepEqual(
-    [...surface.entries].filter((entry) => !list.has(entry)),
     [],
   );
 });

@@ -1,10 +1,10 @@
 /**
- * The released surface: what users may rely on, one fact a line in surface.txt. This adds the entries of a checkout to
- * that list, and removes none:
+ * The released surface: what the manual of the last release shows, one fact a line in surface.txt. At a release, this
+ * rewrites the list from the checkout:
  *
  *     node e2e/compatibility/surface.ts [CHECKOUT]
  */
-import { readFileSync, writeFileSync } from "node:fs";
+import { globSync, readFileSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { ROOT } from "./release.ts";
 import { apiEntries, chartEntries, definitionsOf } from "./surface-api.ts";
@@ -13,8 +13,8 @@ import { annotationEntries, conditionEntries, metricEntries, reasonEntries, spel
 import { readSources } from "./syntax.ts";
 
 const LIST = join(import.meta.dirname, "surface.txt");
-const HEADER =
-  "# What users rely on. `make generate` adds lines. A line that was released never goes or changes: see docs/reference/versions.md.\n";
+const HEADER = "# What the manual of the last release shows: see docs/reference/versions.md.\n";
+const WORD = /quorate\.dev\/[a-z-]+|\w+/g;
 
 export interface Surface {
   readonly entries: ReadonlySet<string>;
@@ -41,15 +41,23 @@ export async function surfaceOf(root: string): Promise<Surface> {
   return { entries, keeps: (entry) => entries.has(entry) || isSpelled(entry) };
 }
 
-/** The entries of surface.txt. Skips the header and conflict markers, so a merge keeps both sides' lines. */
 export function listed(): string[] {
   return readFileSync(LIST, "utf8")
     .split(/\r?\n/)
     .filter((line) => /^[a-z]/.test(line));
 }
 
+/** The entries that a checkout's manual shows. Only names that are found in the code can be missing from it. */
+async function shownIn(root: string): Promise<string[]> {
+  const pages = globSync("docs/**/*.md", { cwd: root, exclude: ["docs/internals/**"] });
+  const words = new Set(pages.flatMap((page) => readFileSync(join(root, page), "utf8").match(WORD) ?? []));
+  return [...(await surfaceOf(root)).entries].filter((entry) => {
+    const [kind = "", name = ""] = entry.split(" ");
+    return !["annotation", "condition", "reason"].includes(kind) || words.has(name);
+  });
+}
+
 if (import.meta.main) {
-  const { entries } = await surfaceOf(resolve(process.argv[2] ?? ROOT));
-  writeFileSync(LIST, `${HEADER}${[...new Set([...listed(), ...entries])].sort().join("\n")}\n`);
+  writeFileSync(LIST, `${HEADER}${(await shownIn(resolve(process.argv[2] ?? ROOT))).sort().join("\n")}\n`);
   console.log("e2e/compatibility/surface.txt");
 }

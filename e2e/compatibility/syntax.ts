@@ -1,5 +1,5 @@
 /**
- * The shipped sources of a checkout as syntax trees. Reading them works for every release, and runs none of its code.
+ * The shipped sources of a checkout as syntax trees. Reading them runs none of its code.
  */
 import { globSync, readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -13,8 +13,7 @@ export interface Source {
   readonly nodes: readonly Node[];
 }
 
-/** Releases up to 0.2.0 have the folders corosync, keeper and kube at the top level. */
-const SHIPPED = ["{agent,controllers,corosync,crds,keeper,kube,lib,plugin,bin}/**/*.ts", "simulator/*.ts", "*.ts"];
+const SHIPPED = ["{agent,controllers,crds,lib,plugin,bin}/**/*.ts", "simulator/*.ts", "*.ts"];
 
 export function readSources(root: string): Source[] {
   return globSync(SHIPPED, { cwd: root })

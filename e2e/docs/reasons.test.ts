@@ -2,11 +2,13 @@ import assert from "node:assert/strict";
 import { globSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, it } from "node:test";
+import { reasonEntries } from "../compatibility/surface-names.ts";
+import { readSources } from "../compatibility/syntax.ts";
 
 const root = join(import.meta.dirname, "../..");
 /** The lab and the benchmarks have reasons in the same table, which no user meets. */
 const SHIPPED = "{agent,controllers,crds,lib,plugin}/**/*.ts";
-/** surface.txt lists these statuses and names of conditions and prechecks as reasons. */
+/** `reasonEntries` lists these statuses and names of conditions and prechecks as reasons. */
 const NOT_REASONS = "True False AgentReady ConfigInSync CopiesRemoved CorosyncVersion GuestsCovered".split(" ");
 
 describe("docs/reference/reasons.md", () => {
@@ -19,9 +21,9 @@ describe("docs/reference/reasons.md", () => {
 
   it("explains each reason of shipped code", () => {
     const errors = quotedWords(/const REASONS = .*? as const/s.exec(read("lib/errors.ts"))?.[0] ?? assert.fail());
-    const released = captures(read("e2e/compatibility/surface.txt"), /^reason (\w+)$/gm);
+    const found = captures(reasonEntries(readSources(root)).join("\n"), /^reason (\w+)$/gm);
     const known = new Set([...explained, ...NOT_REASONS]);
-    const unexplained = [...errors, ...released].filter((reason) => used.has(reason) && !known.has(reason));
+    const unexplained = [...errors, ...found].filter((reason) => used.has(reason) && !known.has(reason));
     assert.deepEqual(unexplained, []);
   });
 

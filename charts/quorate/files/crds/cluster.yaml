@@ -1111,8 +1111,8 @@ spec:
                   type: string
                   maxLength: 63
                   description: >-
-                    Only there while the controllers have lost the corosync key. Agents encrypt their host's key to this public key (X25519, base64),
-                    and report it in status.corosync.sealedKey.
+                    Internal. Only there while the controllers have lost the corosync key. Agents encrypt their host's key to this public key (X25519,
+                    base64), and report it in status.corosync.sealedKey.
                 nodes:
                   title: NodeCounts
                   type: object
@@ -1181,7 +1181,9 @@ spec:
                 awaitedWatchdogTimeoutSeconds:
                   type: integer
                   format: int32
-                  description: 'The config.longestWatchdogTimeoutSeconds that the fence delay of the leader covers, in seconds. Absent: the leader fences no node.'
+                  description: >-
+                    Internal. The config.longestWatchdogTimeoutSeconds that the fence delay of the leader covers, in seconds. Absent: the leader
+                    fences no node.
                 qdevice:
                   title: QDeviceStatus
                   type: object
@@ -1430,7 +1432,7 @@ spec:
                 notifications:
                   title: NotificationStatus
                   type: object
-                  description: What was delivered, so that a new leader neither loses nor repeats a message.
+                  description: Internal. What was delivered, so that a new leader neither loses nor repeats a message.
                   properties:
                     problems:
                       type: array

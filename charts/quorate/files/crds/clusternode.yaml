@@ -633,7 +633,7 @@ spec:
                       description: Whether swtpm is installed, and has passed a trial start.
                     trunks:
                       type: boolean
-                      description: Whether the agent supports cards that are VLAN trunks.
+                      description: Internal. Whether the agent supports cards that are VLAN trunks.
                     machineTypes:
                       type: array
                       maxItems: 64
@@ -923,8 +923,8 @@ spec:
                   title: FoundOnHost
                   type: object
                   description: >-
-                    What the host has of an earlier cluster, and what can be adopted. Only shown while no configuration is in force for the current
-                    Cluster object.
+                    Internal. What the host has of an earlier cluster, and what can be adopted. Only shown while no configuration is in force for the
+                    current Cluster object.
                   properties:
                     corosyncConf:
                       type: string
@@ -1063,7 +1063,7 @@ spec:
                 sought:
                   title: SoughtOnHost
                   type: object
-                  description: What the host has of Guests that have no node. Only shown while there are such Guests.
+                  description: Internal. What the host has of Guests that have no node. Only shown while there are such Guests.
                   required:
                     - guestUids
                   properties:
@@ -1213,7 +1213,7 @@ spec:
                       description: Its version.
                     movesVolumes:
                       type: boolean
-                      description: Whether it finds a disk by the Guest's status. No volume moves to another storage until all agents do.
+                      description: Internal. Whether it finds a disk by the Guest's status. No volume moves to another storage until all agents do.
                     mode:
                       type: string
                       enum:
@@ -1342,7 +1342,7 @@ spec:
                         - level
                         - boot
                         - failures
-                      description: What the CRM asks of the fence devices of this node. Absent when it asks nothing.
+                      description: Internal. What the CRM asks of the fence devices of this node. Absent when it asks nothing.
                       properties:
                         uid:
                           type: string
@@ -1599,7 +1599,7 @@ spec:
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys:
                     - uid
-                  description: What this node's agent has done with the fence devices of other nodes, while they are being fenced.
+                  description: Internal. What this node's agent has done with the fence devices of other nodes, while they are being fenced.
                   items:
                     title: FenceAnswer
                     type: object

@@ -269,14 +269,14 @@ spec:
                 requestId:
                   type: string
                   maxLength: 80
-                  description: The last value of the Guest's annotation quorate.dev/request that was accepted.
+                  description: Internal. The last value of the Guest's annotation quorate.dev/request that was accepted.
                 command:
                   title: HACommand
                   type: object
                   required:
                     - uid
                     - action
-                  description: The command for the agent of its node. It is carried out once.
+                  description: Internal. The command for the agent of its node. It is carried out once.
                   properties:
                     uid:
                       type: string
@@ -348,7 +348,7 @@ spec:
                     - uid
                     - outcome
                   x-kubernetes-map-type: atomic
-                  description: The result of the last command. Written by the agent.
+                  description: Internal. The result of the last command. Written by the agent.
                   properties:
                     uid:
                       type: string

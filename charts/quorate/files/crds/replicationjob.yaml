@@ -606,7 +606,7 @@ spec:
                         type: array
                         maxItems: 18
                         x-kubernetes-list-type: atomic
-                        description: The volumes that it has. Absent if an earlier release made it.
+                        description: Internal. The volumes that it has. Absent if an earlier release made it.
                         items:
                           type: string
                           maxLength: 63
@@ -635,7 +635,7 @@ spec:
                 baseGuid:
                   type: string
                   maxLength: 63
-                  description: Identity, on the first volume, of the snapshot that the last run sent from; absent when it was full.
+                  description: Internal. Identity, on the first volume, of the snapshot that the last run sent from; absent when it was full.
                 volumes:
                   type: array
                   maxItems: 18
