@@ -302,6 +302,12 @@ describe("the chart with helm", { skip }, () => {
       assert.doesNotMatch(await columns(), /Quorate/);
       await helm("upgrade", "quorate", chart, IMAGE, "--namespace", NAMESPACE);
       assert.match(await columns(), /Quorate/);
+      const label = "app.kubernetes.io/version=0.2.0";
+      await kubectl("label", "--overwrite", "deployment", "quorate-controllers", "-n", NAMESPACE, label);
+      await assert.rejects(
+        helm("upgrade", "quorate", chart, IMAGE, "--namespace", NAMESPACE),
+        /Quorate 0\.2\.0 is installed .* Upgrade to 0\.3\.0 first/,
+      );
     });
 
   it("serves agent metrics at the node's address or the configured one, where the kubelet probes", async () => {

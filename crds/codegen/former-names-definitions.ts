@@ -1,4 +1,4 @@
-/** Builds the chart's CRDs by adding the former field names as deprecated fields. */
+/** Builds the chart's CRDs by adding the former field names, so that stored objects keep them until converted. */
 import { FORMER_NAMES, FORMER_SHORT_NAMES, type FormerName, keepsName, placeOf, remedyOf } from "../former-names.ts";
 import { type CrdManifest, type Schema, schemaOf, type ValidationRule } from "../manifests.ts";
 
@@ -19,7 +19,7 @@ export function withFormerNames(manifest: CrdManifest): CrdManifest {
 }
 
 /** The schema of the object that contains a renamed field. */
-export function parentOf(root: Schema, former: FormerName): Schema | undefined {
+function parentOf(root: Schema, former: FormerName): Schema | undefined {
   return schemaAt(root, placeOf(former).parent);
 }
 
@@ -36,8 +36,8 @@ function addField(root: Schema, former: FormerName, kind: string): void {
   if (parent?.properties === undefined || (former.now !== undefined && successor === undefined))
     throw new Error(`former-names.ts: ${kind} has no successor of ${former.path}`);
   if (keepsName(former)) {
-    // This field changed from a boolean to a string enum. Leave it untyped, or server-side apply would reject a boolean
-    // before the admission policy converts it. The enum is still validated afterwards.
+    // This field changed from a boolean to a string enum. It is untyped, so that the API server can track the managers
+    // of an object that is stored with a boolean. The enum still refuses a new one.
     const { type: _type, ...untyped } = successor ?? {};
     parent.properties[was] = { ...untyped, "x-kubernetes-preserve-unknown-fields": true };
     return;
@@ -46,7 +46,6 @@ function addField(root: Schema, former: FormerName, kind: string): void {
   parent.properties[was] = {
     ...formerShape(former, successor ?? {}),
     description: `Deprecated; ${remedyOf(former)}.`,
-    // This CEL rule rejects the old field name. It fires only if no MutatingAdmissionPolicy renamed the field first.
     "x-kubernetes-validations": [
       {
         ...onlyIfStored(root, former),

@@ -21,7 +21,7 @@ function formerNames(): string {
     "",
     "# Former names",
     "",
-    "[Versions](../versions.md) says how these are translated and converted.",
+    "[Versions](../versions.md) says how to convert them.",
     `The short names ${short.join(", ")} still work.`,
     "",
     "| kind | former field | what to do |",
@@ -55,7 +55,7 @@ function overview(manifests: CrdManifest[]): string {
     "|---|---|---|",
     ...rows,
     "",
-    "[Former names](former-names.md) lists the deprecated fields.",
+    "[Former names](former-names.md) lists the fields that were renamed.",
   );
 }
 

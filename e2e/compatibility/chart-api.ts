@@ -7,16 +7,13 @@ import { ensureBinaries } from "../tools/index.ts";
 import type { StoredObject } from "./fixtures.ts";
 import { ROOT } from "./release.ts";
 
-/** What the chart installs on an API server that has MutatingAdmissionPolicy in these versions. */
-export async function renderChart(...versions: readonly string[]): Promise<StoredObject[]> {
+export async function renderChart(): Promise<StoredObject[]> {
   const { helm = "helm" } = await ensureBinaries(["helm"]);
-  const served = versions.map((each) => `--api-versions=admissionregistration.k8s.io/${each}/MutatingAdmissionPolicy`);
   const { stdout } = await execa(helm, [
     "template",
     "quorate",
     join(ROOT, "charts/quorate"),
     "--set=image.repository=registry.example/quorate",
-    ...served,
   ]);
   return (loadAll(stdout) as (StoredObject | null)[]).filter((object) => object !== null);
 }

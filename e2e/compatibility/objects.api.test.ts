@@ -6,7 +6,6 @@ import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { execa } from "execa";
 import { loadAll } from "js-yaml";
-import { FORMER_NAMES } from "../../crds/index.ts";
 import {
   type ControlPlane,
   kindsEstablished,
@@ -14,7 +13,6 @@ import {
   whyNoControlPlane,
 } from "../../lib/kube/testing/control-plane/index.ts";
 import { until } from "../../lib/kube/testing/until.ts";
-import { LONG } from "../../lib/testing/long.ts";
 import { editsOf } from "../../plugin/upgrade/names.ts";
 import { upgradeText } from "../../plugin/upgrade/text.ts";
 import { applyKinds, listOf, openDefinitions, renderChart, restore } from "./chart-api.ts";
@@ -23,7 +21,6 @@ import { FIRST, LATEST, NUMBERED, RELEASED, ROOT } from "./release.ts";
 
 const FIXTURES = join(import.meta.dirname, "fixtures");
 const FORMER = readFileSync(join(FIXTURES, "former-names.yaml"), "utf8");
-const OLD_GROUP = FORMER.split("---\n").find((text) => text.includes("kind: HAGroup")) ?? "";
 
 function recoveredAt(commit, site) {
   const { recovered, reports } = fixtureOf(commit);
@@ -43,7 +40,7 @@ const RESTORED = {
 };
 
 /** What former-names.yaml means. */
-const TRANSLATED = {
+const CONVERTED = {
   "Cluster/repair": { quorumOverride: { expirationTime: "2030-01-01T00:00:00Z" } },
   "Cluster/lab": {
     ha: { watchdogTimeoutSeconds: 30 },
@@ -77,7 +74,7 @@ describe("objects of earlier releases", { skip: whyNoControlPlane() ?? false, ti
   const specs = async (namespace: string) => specsOf(await stored(namespace));
 
   before(async () => {
-    chart = await renderChart("v1beta1", "v1");
+    chart = await renderChart();
     api = await startControlPlane();
     await applyKinds(api, openDefinitions(chart), /./);
     await kindsEstablished(api);
@@ -94,11 +91,7 @@ describe("objects of earlier releases", { skip: whyNoControlPlane() ?? false, ti
     await api?.stop();
   });
 
-  it("refuses a former name with the new one where nothing translates it", async () => {
-    assert.deepEqual(
-      (await renderChart()).filter(({ kind }) => kind.startsWith("Mutating")),
-      [],
-    );
+  it("refuses a former name with the new one", async () => {
     const said = await refusal("create --dry-run=server -n default -f -", FORMER);
     for (const now of ["expirationTime", "availability", "storageName", "guestAffinity", "targetNodeName", '"Never"'])
       assert.ok(said.includes(now), `${now} is not in: ${said}`);
@@ -164,7 +157,7 @@ describe("objects of earlier releases", { skip: whyNoControlPlane() ?? false, ti
     const wanted = copies.map(({ node, snapshot }) => ({ nodeName: node, snapshotName: snapshot }));
     assert.deepEqual(missingIn(now["ReplicationJob/web1-n3"]?.status?.copies, wanted), []);
     assert.doesNotMatch(JSON.stringify(now), /quorate-upgrade|"f:(node|lastSync|maintenance)"/);
-    assert.deepEqual(missingIn(await specs("all-names"), TRANSLATED), []);
+    assert.deepEqual(missingIn(await specs("all-names"), CONVERTED), []);
     assert.match(await plugin("upgrade", "-A"), /^no stored object/);
     await kubectl("annotate quorate --all -n lab a=b");
   });
@@ -174,7 +167,7 @@ describe("objects of earlier releases", { skip: whyNoControlPlane() ?? false, ti
     cpSync(join(FIXTURES, `${FIRST}-examples`), examples, { recursive: true });
     await plugin("upgrade", "-f", examples);
     const names = Object.keys(await stored("lab"));
-    assert.doesNotMatch((await kubectl(`apply -f ${examples}`)).stderr, /deprecated/);
+    await kubectl(`apply -f ${examples}`);
     await kubectl(`diff -f ${examples}`);
     assert.deepEqual(Object.keys(await stored("lab")), names);
   });
@@ -186,83 +179,14 @@ describe("objects of earlier releases", { skip: whyNoControlPlane() ?? false, ti
     );
   });
 
-  it("renders the translation in the newest version that the API server has", async () => {
-    const versions = (objects: StoredObject[]) =>
-      new Set(objects.filter(({ kind }) => kind.startsWith("Mutating")).map(({ apiVersion }) => apiVersion));
-    assert.deepEqual(versions(chart), new Set(["admissionregistration.k8s.io/v1"]));
-    assert.deepEqual(versions(await renderChart("v1beta1")), new Set(["admissionregistration.k8s.io/v1beta1"]));
+  it("accepts each former name once its file is converted", async () => {
+    await kubectl("create namespace converted");
+    await kubectl("apply -n converted -f -", upgradeText(FORMER, "former-names.yaml").text);
+    assert.deepEqual(missingIn(await specs("converted"), CONVERTED), []);
   });
 
-  async function untilTranslated() {
-    const { stdout: served } = await kubectl("get --raw /apis/admissionregistration.k8s.io/v1");
-    const policies = served.includes("MutatingAdmissionPolicy") ? chart : await renderChart("v1beta1");
-    await applyKinds(api, policies, /^MutatingAdmissionPolicy/);
-    await until("the policies are in force", () => kubectl("create --dry-run=server -n default -f -", FORMER), 120);
-  }
-
-  for (const [namespace, apply] of [
-    ["client-side", "apply"],
-    ["server-side", "apply --server-side"],
-  ] as const) {
-    if (!LONG && namespace === "server-side") continue;
-    it(`translates former names: kubectl ${apply}, again, diff, and removal`, async () => {
-      await untilTranslated();
-      await kubectl(`create namespace ${namespace}`);
-      const where = `-n ${namespace} -f -`;
-
-      const { stderr } = await kubectl(`${apply} ${where}`, FORMER);
-      const paths = Object.values(FORMER_NAMES).flatMap((formers) => formers.map(({ path }) => path));
-      // Server-side apply leaves no trace of a value's type.
-      const warned = paths.filter(
-        (path) => path.startsWith("spec.") && (apply === "apply" || path !== "spec.failback"),
-      );
-      assert.deepEqual(
-        warned.filter((path) => !stderr.includes(`: ${path} `)),
-        [],
-      );
-      const first = await stored(namespace);
-      assert.deepEqual(missingIn(specsOf(first), TRANSLATED), []);
-      assert.deepEqual(Object.values(first).flatMap(editsOf), []);
-
-      await kubectl(`${apply} ${where}`, FORMER);
-      const generations = (objects: typeof first) => Object.values(objects).map(({ metadata }) => metadata.generation);
-      assert.deepEqual(generations(await stored(namespace)), generations(first));
-      await kubectl(`${apply.replace("apply", "diff")} ${where}`, FORMER);
-
-      const fewer = FORMER.replaceAll(/^ +(maintenance|group|rateMBps|restricted|nodes(?=: \[n1)):.*\n/gm, "");
-      await kubectl(`${apply} ${where}`, fewer.replace("maxRestart: 3", "maxRestart: 5"));
-      const left = await specs(namespace);
-      assert.doesNotMatch(JSON.stringify(left), /Maintenance|groupName|bandwidth|nodeNames/);
-      assert.deepEqual(
-        [left["HAGroup/first-two"]?.enforcement, left["HAResource/web1"]?.maxRestarts],
-        ["Preferred", 5],
-      );
-
-      await kubectl(`${apply} ${where}`, FORMER);
-      const converted = upgradeText(FORMER, "former-names.yaml");
-      assert.doesNotMatch((await kubectl(`${apply} ${where}`, converted.text)).stderr, /deprecated/);
-      assert.deepEqual(await specs(namespace), specsOf(first));
-    });
-  }
-
-  it(`accepts the examples of ${FIRST} as they are`, async () => {
-    await untilTranslated();
-    const input = globSync(join(FIXTURES, `${FIRST}-examples/*.yaml`))
-      .filter((file) => !file.endsWith("namespace.yaml"))
-      .map((file) => readFileSync(file, "utf8").replaceAll("namespace: lab", "namespace: default"))
-      .join("---\n");
-    const { stdout } = await kubectl("create --dry-run=server -f -", input);
-    assert.match(stdout, /replicationjob.quorate.dev\/web1-n2 created/);
-  });
-
-  it("still refuses wrong values under a former name, and a job with another name", async () => {
-    const create = "create --dry-run=server -n default -f -";
-    assert.match(
-      await refusal(create, OLD_GROUP.replace("failback: false", "failback: 3")),
-      /failback: Unsupported value/,
-    );
-    const said = await refusal(create, FORMER.replace("web1.n2", "web1-often").replace("Seconds: 30", "Seconds: 1"));
-    assert.match(said, /is named "web1.n2"/);
-    assert.match(said, /watchdogTimeoutSeconds: Invalid value: 1/);
+  it("refuses a new job with another name", async () => {
+    const { text } = upgradeText(FORMER.replace("web1.n2", "web1-often"), "former-names.yaml");
+    assert.match(await refusal("create --dry-run=server -n default -f -", text), /is named "web1.n2"/);
   });
 });

@@ -1,5 +1,5 @@
 /** Earlier releases, taken from the history of this repository. */
-import { existsSync, globSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, renameSync, rmSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import { execa } from "execa";
 import { imageConfig, programVersion } from "../../hack/image/index.ts";
@@ -9,19 +9,16 @@ import { ensureBinaries } from "../tools/index.ts";
 
 export const ROOT = resolve(import.meta.dirname, "../..");
 
-/** 0.3.0, the first release with ledgers, and with sessions in its stamps. */
+/** 0.3.0, from which the lab tests upgrade. */
 export const LATEST = "bfa8d9cb";
 /** The releases with synchronous replication and storage moves: 0.3.0 and 0.2.0. */
 export const WITH_CLONES = [LATEST, "a4e9065d"];
 /** The releases with backups and mirrors: those, and 0.1.0. */
 export const NUMBERED = [...WITH_CLONES, "7c5deadd"];
-/** The first release whose manifests and commands keep working, as well as its stored data. */
+/** The second preview. */
 export const RELEASED = "822b3aa";
-/** The release before it, with the former names: its stored data keeps opening. */
+/** The first preview, which stored the former names. */
 export const FIRST = "ea1c963";
-
-/** The release from which the lab tests upgrade. */
-export const UPGRADED = process.env.QUORATE_UPGRADE_FROM ?? LATEST;
 
 /** The sources of a commit, with its packages. @returns their folder */
 export async function checkOut(commit: string): Promise<string> {
@@ -42,16 +39,9 @@ export async function checkOut(commit: string): Promise<string> {
  */
 export async function installRelease(lab: Lab, commit: string, values: readonly string[] = []): Promise<Installed> {
   const folder = await checkOut(commit);
-  // The path differs between releases.
-  const [file] = globSync("{e2e,lab,e2e/lab}/installed/installed.ts", { cwd: folder });
-  if (file === undefined) throw new Error(`${folder} has no installed/installed.ts; delete the folder and try again`);
-  const module = (await import(join(folder, file))) as { Installed: typeof Installed };
+  const module = (await import(join(folder, "e2e/lab/installed/installed.ts"))) as { Installed: typeof Installed };
   // A release would compile its own Helm.
   process.env.KUBEBUILDER_ASSETS ||= dirname((await ensureBinaries(["helm"])).helm);
-  // The previews apply their lab's policy as v1, which needs Kubernetes 1.36. Every lab serves v1beta1.
-  const policy = join(folder, dirname(file), "plain-clusters.yaml");
-  if (!NUMBERED.includes(commit))
-    writeFileSync(policy, readFileSync(policy, "utf8").replace(/k8s\.io\/v1$/gm, "$&beta1"));
   return module.Installed.install(lab, { values });
 }
 
@@ -66,27 +56,14 @@ export async function makeDist(): Promise<Packages & { readonly plugin: string }
   return { chart: join(dist, `quorate-chart-${version}.tgz`), image, plugin: prefix };
 }
 
-export function upgradeToCheckout(lab: Lab, packages?: Packages): Promise<Installed> {
-  return replacePods(lab, () => Installed.install(lab, { packages }));
-}
-
-/** Returns to the chart's previous revision, which `release` has installed. */
-export function rollBackTo(release: Installed): Promise<Installed> {
-  return replacePods(release.lab, async () => {
-    const { helm } = await ensureBinaries(["helm"]);
-    await execa(helm, ["rollback", "quorate", "-n", "quorate-system", "--kubeconfig", release.lab.kubeconfig]);
-    return release;
-  });
-}
-
-/** Changes the chart's version, and waits until all pods are replaced and the Cluster is ready. */
-async function replacePods(lab: Lab, change: () => Promise<Installed>): Promise<Installed> {
+/** Installs this checkout's chart, and waits until all pods are replaced and the Cluster is ready. */
+export async function upgradeToCheckout(lab: Lab, packages?: Packages): Promise<Installed> {
   // The pods that hold up drains have completed, and keep their image.
   const pods = ["get", "pods", "-n", "quorate-system", "-l", "app.kubernetes.io/component!=drain"];
   const query = [...pods, "-o", "jsonpath={.items[*].spec.containers[0].image}"];
   const images = async () => (await lab.kubectl(query)).trim().split(" ");
   const [old = ""] = await images();
-  const installed = await change();
+  const installed = await Installed.install(lab, { packages });
   await waitFor(async () => !(await images()).includes(old), 240_000, "all pods to be replaced", { intervalMs: 2000 });
   await installed.untilCondition("Ready", 240_000);
   return installed;

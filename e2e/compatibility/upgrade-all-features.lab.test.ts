@@ -14,14 +14,12 @@ import {
 } from "../scenarios/all-features.ts";
 import { ProcessWatch } from "../scenarios/twice.ts";
 import { explainFailures, until } from "../scenarios/web1.ts";
-import { checkOut, installRelease, makeDist, UPGRADED, upgradeToCheckout, WITH_CLONES } from "./release.ts";
+import { checkOut, installRelease, LATEST, makeDist, upgradeToCheckout } from "./release.ts";
 
 /** A volume that was sent in full is a new one, with another GUID or incarnation. */
 const VOLUMES = `zfs list -H -r -o name,guid tank/guests; cd /srv/btrfs; grep -o '"incarnation": *"[^"]*"' vm-*/volume.json | tr -d ' '`;
 
-const hasSync = WITH_CLONES.includes(UPGRADED);
-
-describe(`an upgrade from ${UPGRADED}`, { skip: whyNoLab() ?? false }, () => {
+describe(`an upgrade from ${LATEST}`, { skip: whyNoLab() ?? false }, () => {
   let lab, installed, watch, east, west, released, packages;
 
   const volumes = () => Promise.all(lab.hosts.map((host) => host.output("sh", ["-c", VOLUMES])));
@@ -32,7 +30,6 @@ describe(`an upgrade from ${UPGRADED}`, { skip: whyNoLab() ?? false }, () => {
 
   /** Waits until the machine is in sync. @returns its session's id */
   async function session() {
-    if (!hasSync) return undefined;
     const inSync = async () => {
       const { synchronous } = (await installed.guest(MACHINE)).status;
       return synchronous?.state === "InSync" && synchronous.id;
@@ -52,13 +49,11 @@ describe(`an upgrade from ${UPGRADED}`, { skip: whyNoLab() ?? false }, () => {
     packages = await makeDist();
     lab = await labUp({ ...LAB_OPTIONS, name: "upgrade-all" });
     watch = new ProcessWatch(lab);
-    installed = await installRelease(lab, UPGRADED);
-    const old = clustersOf(lab, await checkOut(UPGRADED));
+    installed = await installRelease(lab, LATEST);
+    const old = clustersOf(lab, await checkOut(LATEST));
     await useAllFeatures(installed, old);
-    if (hasSync) await installed.patch("replicationpolicy", "gold", { mode: "Synchronous" });
+    await installed.patch("replicationpolicy", "gold", { mode: "Synchronous" });
     await session();
-    // In a machine that 0.1.0 started, a pause can hang a busy disk (`mayUseIoThreads`) until the machine has migrated.
-    if (!hasSync) await inMachine("killall -STOP witness");
     await inMachine("echo before >/data/note; sync");
     await old.east.quorate(`snapshot create ${MACHINE} before-upgrade`);
     const backups = [await backUp(old.east, MACHINE, "machine"), await backUp(old.east, CONTAINER, "container")];
@@ -92,7 +87,7 @@ describe(`an upgrade from ${UPGRADED}`, { skip: whyNoLab() ?? false }, () => {
   it("migrates the machine live that the release has started", async () => {
     await east.quorate(`migrate ${MACHINE} n3 --live --watch`);
     assert.equal(await inMachine("cat /data/note"), "after");
-    await inMachine("killall -CONT witness; echo migrated >/data/note; sync");
+    await inMachine("echo migrated >/data/note; sync");
   });
 
   it("starts guests from the release's snapshot and backup", async () => {
@@ -106,16 +101,15 @@ describe(`an upgrade from ${UPGRADED}`, { skip: whyNoLab() ?? false }, () => {
     }
   });
 
-  if (hasSync)
-    it("fails the machine over without a loss", async () => {
-      await session();
-      const { targetNodeName } = (await installed.guest(MACHINE)).status.synchronous;
-      await inMachine("echo last >/data/note; sync");
-      await lab.host("n3").powerOff();
-      await installed.untilRunning(MACHINE, PATIENCE_MS, targetNodeName);
-      assert.match(await inMachine("cat /data/note"), /^last$/m);
-      assert.equal((await east.get("haresource", MACHINE)).status.lastFailover.lossless, true);
-    });
+  it("fails the machine over without a loss", async () => {
+    await session();
+    const { targetNodeName } = (await installed.guest(MACHINE)).status.synchronous;
+    await inMachine("echo last >/data/note; sync");
+    await lab.host("n3").powerOff();
+    await installed.untilRunning(MACHINE, PATIENCE_MS, targetNodeName);
+    assert.match(await inMachine("cat /data/note"), /^last$/m);
+    assert.equal((await east.get("haresource", MACHINE)).status.lastFailover.lossless, true);
+  });
 
   it("promotes both guests at the second site, and never ran one twice", async () => {
     await west.quorate("promote --all");

@@ -1,4 +1,4 @@
-/** A release with a synchronous job, upgraded to this checkout while SQLite commits, and rolled back. */
+/** A release with a synchronous job, upgraded to this checkout while SQLite commits, and then a failover. */
 import assert from "node:assert/strict";
 import { after, describe, it } from "node:test";
 import { findCondition, type HAResource, IN_SYNC } from "../../crds/index.ts";
@@ -8,16 +8,16 @@ import { RecordClient } from "../scenarios/live-clients.ts";
 import { PATIENCE_MS, startLiveGuest } from "../scenarios/live-guest.ts";
 import { sceneOf } from "../scenarios/scene.ts";
 import { explainFailures, until } from "../scenarios/web1.ts";
-import { installRelease, rollBackTo, UPGRADED, upgradeToCheckout } from "./release.ts";
+import { installRelease, LATEST, upgradeToCheckout } from "./release.ts";
 
 const [GUEST, JOB] = ["db1", "db1.n2"];
 
-describe(`a synchronous job in an upgrade from ${UPGRADED}`, { skip: whyNoLab() ?? false }, () => {
+describe(`a synchronous job in an upgrade from ${LATEST}`, { skip: whyNoLab() ?? false }, () => {
   let address: string;
   let client: RecordClient;
   const scene = sceneOf("upgrade-sync", async (lab) => {
     for (const host of lab.hosts) await writeSqliteGuest(host.diskPath("/var/lib/quorate/images/sqlite.raw"));
-    const installed = await installRelease(lab, UPGRADED);
+    const installed = await installRelease(lab, LATEST);
     await installed.applyCluster({ storages: STORAGES });
     await installed.untilQuorate(PATIENCE_MS);
     const machine = { image: "sqlite" };
@@ -29,13 +29,13 @@ describe(`a synchronous job in an upgrade from ${UPGRADED}`, { skip: whyNoLab() 
   explainFailures(() => scene().installed, "guests,haresources,replicationjobs,diskinventories");
   after(() => client?.[Symbol.dispose]());
 
-  async function untilInSync(node = "n1") {
+  async function untilInSync() {
     const { lab, installed } = scene();
     const isInSync = async () => findCondition((await installed.jobs())[0], IN_SYNC)?.status === "True";
     await until("the job to be in sync", isInSync, PATIENCE_MS);
     await client.writesOn();
     const { id, state } = (await installed.guest(GUEST)).status?.synchronous ?? {};
-    return { id, state, process: await lab.host(node).output("pgrep", ["-f", `guest=lab.${GUEST}`]) };
+    return { id, state, process: await lab.host("n1").output("pgrep", ["-f", `guest=lab.${GUEST}`]) };
   }
 
   it("keeps its session and its process", async () => {
@@ -46,11 +46,11 @@ describe(`a synchronous job in an upgrade from ${UPGRADED}`, { skip: whyNoLab() 
     assert.deepEqual(await untilInSync(), { ...before, state: "InSync" });
   });
 
-  async function failOver(t, from, to) {
+  it("fails over to the release's clones without a loss", async (t) => {
     const { lab, installed, watch } = scene();
     await client.writesOn();
-    await lab.host(from).powerOff();
-    await installed.untilRunning(GUEST, PATIENCE_MS, to);
+    await lab.host("n1").powerOff();
+    await installed.untilRunning(GUEST, PATIENCE_MS, "n2");
     using before = client;
     const connected = await RecordClient.connect(lab, address);
     client = connected.client;
@@ -58,21 +58,5 @@ describe(`a synchronous job in an upgrade from ${UPGRADED}`, { skip: whyNoLab() 
     assert.ok(Math.min(...connected.found.last) >= before.acknowledged);
     const { status } = await installed.get<HAResource>("haresource", GUEST);
     assert.deepEqual([status?.lastFailover?.lossless, watch.most], [true, 1]);
-  }
-
-  it("fails over to the release's clones without a loss", (t) => failOver(t, "n1", "n2"));
-
-  it("keeps its process in a rollback by the changelog's steps", async () => {
-    const { lab, installed } = scene();
-    await lab.host("n1").powerOn();
-    const { process } = await untilInSync("n2");
-    await installed.patch("replicationjob", JOB, { mode: null, onTargetFailure: null });
-    await until("the session to end", async () => !(await installed.guest(GUEST)).status?.synchronous, PATIENCE_MS);
-    await installed.replicate(JOB, PATIENCE_MS);
-    await rollBackTo(installed);
-    await installed.patch("replicationjob", JOB, { mode: "Synchronous" });
-    assert.equal((await untilInSync("n2")).process, process);
   });
-
-  it("fails over without a loss after the rollback", (t) => failOver(t, "n2", "n1"));
 });

@@ -4,14 +4,9 @@ import { after, before, describe, it } from "node:test";
 import { type Lab, type LabHost, labUp, whyNoLab } from "../lab/index.ts";
 import type { Installed, Manifest } from "../lab/installed/index.ts";
 import { ProcessWatch } from "../scenarios/twice.ts";
-import { installRelease, RELEASED, UPGRADED, upgradeToCheckout } from "./release.ts";
+import { installRelease, LATEST, upgradeToCheckout } from "./release.ts";
 
 const LAB = "upgrade";
-/**
- * The second preview needs the mode that udev gives this device. A lab's host shares the node of this machine, so it gets one
- * of its own.
- */
-const OWN_TUN = "umount /dev/net/tun && rm /dev/net/tun && mknod -m 666 /dev/net/tun c 10 200";
 const SLOW_MS = 240_000;
 
 /**
@@ -36,7 +31,7 @@ function withDevices(object: Manifest): Manifest {
   return { ...object, spec };
 }
 
-describe(`an upgrade from ${UPGRADED}`, { skip: whyNoLab() ?? false }, () => {
+describe(`an upgrade from ${LATEST}`, { skip: whyNoLab() ?? false }, () => {
   let lab: Lab;
   let installed: Installed;
   let watch: ProcessWatch;
@@ -54,8 +49,7 @@ describe(`an upgrade from ${UPGRADED}`, { skip: whyNoLab() ?? false }, () => {
 
   before(async () => {
     lab = await labUp({ hosts: 3, name: LAB, onReset: { reboot: false, delaySeconds: 0 } });
-    if (UPGRADED === RELEASED) for (const host of lab.hosts) await host.run("sh", ["-c", OWN_TUN]);
-    installed = await installRelease(lab, UPGRADED);
+    installed = await installRelease(lab, LATEST);
     await installed.applyExamples(withDevices);
     await installed.untilQuorate(SLOW_MS);
     await installed.untilRunning("web1", SLOW_MS, "n1");
@@ -94,7 +88,7 @@ describe(`an upgrade from ${UPGRADED}`, { skip: whyNoLab() ?? false }, () => {
     await installed.untilRunning("web1", SLOW_MS, "n2");
     assert.equal(await installed.inGuest(lab.host("n2"), "web1", "cat /data/note", SLOW_MS), "before\nafter");
     const hardware = await hardwareOn(lab.host("n2"));
-    t.diagnostic(`under ${UPGRADED}:\n${released.hardware.join("\n")}\nafter the failover:\n${hardware.join("\n")}`);
+    t.diagnostic(`under ${LATEST}:\n${released.hardware.join("\n")}\nafter the failover:\n${hardware.join("\n")}`);
     assert.equal(released.hardware.filter((line) => line.includes("/block/vd")).length, 2);
     assert.deepEqual(
       released.hardware.filter((line) => !hardware.includes(line)),

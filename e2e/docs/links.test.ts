@@ -19,16 +19,14 @@ describe("the links of the pages", () => {
   it("lead from the index to each page", () => {
     const listed = linksIn(prose("docs/README.md")).map(({ path }) => join("docs", path));
     const unlisted = globSync("docs/*/*.md", { cwd: root }).filter((page) => !listed.includes(page));
-    assert.deepEqual(unlisted, ["docs/reference/former-names.md"], "only this forwarding page is left out");
+    assert.deepEqual(unlisted, []);
   });
 });
 
-it("the pages that messages and alerts name exist, including those of 0.2.0", () => {
-  const released = `backup-format backups change-from-proxmox cluster disaster-recovery failover fencing guests ha
-    images import-corosync install libvirt machines metrics reference/former-names troubleshooting`;
-  const named = globSync("{agent,charts,controllers,crds,examples,plugin}/**/*.{ts,tpl,yaml}", { cwd: root })
-    .flatMap((file): string[] => readFileSync(join(root, file), "utf8").match(/docs\/[\w/-]+\.md/g) ?? [])
-    .concat(released.split(/\s+/).map((name) => `docs/${name}.md`));
+it("the pages that messages and alerts name exist", () => {
+  const named = globSync("{agent,charts,controllers,crds,examples,plugin}/**/*.{ts,tpl,yaml}", { cwd: root }).flatMap(
+    (file): string[] => readFileSync(join(root, file), "utf8").match(/docs\/[\w/-]+\.md/g) ?? [],
+  );
   const missing = named.filter((page) => !leadsSomewhere(page, ""));
   assert.deepEqual(missing, []);
 });

@@ -53,24 +53,9 @@ export const SUITES: Readonly<Record<string, Readonly<Record<string, Topic>>>> =
   "upgrade-cluster": {
     upgrade: { only: ["e2e/compatibility/upgrade.lab.test.ts", "e2e/compatibility/upgrade-all-features.lab.test.ts"] },
     "upgrade-synchronous": { only: ["e2e/compatibility/upgrade-synchronous.lab.test.ts"] },
-    "upgrade-0.2.0": {
-      only: ["e2e/compatibility/upgrade-all-features.lab.test.ts", "e2e/compatibility/upgrade-synchronous.lab.test.ts"],
-      env: { QUORATE_UPGRADE_FROM: "a4e9065d" },
-      runs: "BySeed",
-    },
-    "upgrade-0.1.0": {
-      only: ["e2e/compatibility/upgrade-all-features.lab.test.ts"],
-      env: { QUORATE_UPGRADE_FROM: "7c5deadd" },
-      runs: "BySeed",
-    },
-    "upgrade-preview": {
-      only: ["e2e/compatibility/upgrade.lab.test.ts"],
-      env: { QUORATE_UPGRADE_FROM: "822b3aa" },
-      runs: "BySeed",
-    },
     reinstall: {
       only: ["controllers/membership/adoption.api.test.ts", "crds/applied-again.api.test.ts"],
-      also: ["charts/quorate/chart.api.test.ts", "e2e/compatibility/objects.api.test.ts"],
+      also: ["charts/quorate/chart.api.test.ts"],
     },
   },
   "change-members": {

@@ -8,7 +8,7 @@ import { globSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:f
 import { basename, dirname, join, relative } from "node:path";
 import { dump } from "js-yaml";
 import { withFormerNames } from "../../crds/codegen/former-names-definitions.ts";
-import { renderChecks, renderTranslation } from "../../crds/codegen/former-names-policies.ts";
+import { renderChecks } from "../../crds/codegen/former-names-policies.ts";
 import { FORMER_NAMES } from "../../crds/former-names.ts";
 import { crdManifests } from "../../crds/manifests.ts";
 import { dashboard } from "./dashboard.ts";
@@ -36,7 +36,6 @@ export function generatedFiles(): Map<string, string> {
     files.set(`files/crds/${manifest.spec.names.singular}.yaml`, HEADER + text);
   }
   files.set("files/admission/former-names.yaml", HEADER + renderChecks(manifests));
-  files.set("files/translation/former-names.yaml", HEADER + renderTranslation(manifests));
   files.set(DASHBOARD, `${JSON.stringify(dashboard(), undefined, 2)}\n`);
   return files;
 }

@@ -20,10 +20,7 @@ const FILES: Partial<Record<Name, readonly [content: string, ifDamaged?: string]
   ledger: ["the last run and the mirror of each guest", "rebuilt; a formerly mirrored guest may need a confirmation"],
   leftCluster: ["the version of corosync.conf at which the host left", "ignored"],
   migrations: ["the phase of each live migration", "error: the guest may have been handed over"],
-  mirrored: [
-    "mirrored guests, and the part of the ledger that a rollback to 0.2.0 needs",
-    "an ended mirror's snapshots stay",
-  ],
+  mirrored: ["mirrored guests", "an ended mirror's snapshots stay"],
   pinned: ["recovery points that never expire"],
   restores: ["journals of restores in place", "error: the guest does not start"],
   snapshots: ["records of snapshots", "rewritten; deleted snapshots stay on copies that were unreachable"],

@@ -2,54 +2,6 @@
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
-  name: quorate-deprecated-cluster
-spec:
-  failurePolicy: Ignore
-  matchConstraints:
-    resourceRules:
-      - apiGroups:
-          - quorate.dev
-        apiVersions:
-          - '*'
-        operations:
-          - CREATE
-          - UPDATE
-        resources:
-          - clusters
-  validations:
-    - expression: >-
-        !(dyn(dyn(object)[?'metadata'][?'managedFields'].orValue([])).exists(m,
-        m[?'fieldsV1'][?'f:spec'][?'f:quorumOverride'][?'f:expiresAt'].hasValue() && (oldObject == null || (m.manager ==
-        dyn(request).?options.?fieldManager.orValue('') && (m.operation == 'Apply' || (dyn(request).?options.?fieldManager.orValue('') ==
-        'kubectl-client-side-apply' &&
-        dyn(object)[?'metadata'][?'annotations'][?'kubectl.kubernetes.io/last-applied-configuration'].orValue('').contains('"expiresAt":')))))))
-      message: spec.quorumOverride.expiresAt is deprecated; write expirationTime
-    - expression: >-
-        !(dyn(dyn(object)[?'metadata'][?'managedFields'].orValue([])).exists(m, dyn(m[?'fieldsV1'][?'f:spec'][?'f:storages'].orValue({})).exists(k, e,
-        e[?'f:nodes'].hasValue()) && (oldObject == null || (m.manager == dyn(request).?options.?fieldManager.orValue('') && (m.operation == 'Apply' ||
-        (dyn(request).?options.?fieldManager.orValue('') == 'kubectl-client-side-apply' &&
-        dyn(object)[?'metadata'][?'annotations'][?'kubectl.kubernetes.io/last-applied-configuration'].orValue('').contains('"nodes":')))))))
-      message: spec.storages[].nodes is deprecated; write nodeNames
-    - expression: >-
-        !(dyn(dyn(object)[?'metadata'][?'managedFields'].orValue([])).exists(m, m[?'fieldsV1'][?'f:spec'][?'f:ha'][?'f:watchdogSeconds'].hasValue() &&
-        (oldObject == null || (m.manager == dyn(request).?options.?fieldManager.orValue('') && (m.operation == 'Apply' ||
-        (dyn(request).?options.?fieldManager.orValue('') == 'kubectl-client-side-apply' &&
-        dyn(object)[?'metadata'][?'annotations'][?'kubectl.kubernetes.io/last-applied-configuration'].orValue('').contains('"watchdogSeconds":')))))))
-      message: spec.ha.watchdogSeconds is deprecated; write watchdogTimeoutSeconds
----
-apiVersion: admissionregistration.k8s.io/v1
-kind: ValidatingAdmissionPolicyBinding
-metadata:
-  name: quorate-deprecated-cluster
-spec:
-  policyName: quorate-deprecated-cluster
-  validationActions:
-    - Warn
-    - Audit
----
-apiVersion: admissionregistration.k8s.io/v1
-kind: ValidatingAdmissionPolicy
-metadata:
   name: quorate-unconverted-cluster
 spec:
   failurePolicy: Fail
@@ -83,48 +35,6 @@ spec:
   policyName: quorate-unconverted-cluster
   validationActions:
     - Deny
----
-apiVersion: admissionregistration.k8s.io/v1
-kind: ValidatingAdmissionPolicy
-metadata:
-  name: quorate-deprecated-clusternode
-spec:
-  failurePolicy: Ignore
-  matchConstraints:
-    resourceRules:
-      - apiGroups:
-          - quorate.dev
-        apiVersions:
-          - '*'
-        operations:
-          - CREATE
-          - UPDATE
-        resources:
-          - clusternodes
-  validations:
-    - expression: >-
-        !(dyn(dyn(object)[?'metadata'][?'managedFields'].orValue([])).exists(m, m[?'fieldsV1'][?'f:spec'][?'f:maintenance'].hasValue() && (oldObject
-        == null || (m.manager == dyn(request).?options.?fieldManager.orValue('') && (m.operation == 'Apply' ||
-        (dyn(request).?options.?fieldManager.orValue('') == 'kubectl-client-side-apply' &&
-        dyn(object)[?'metadata'][?'annotations'][?'kubectl.kubernetes.io/last-applied-configuration'].orValue('').contains('"maintenance":')))))))
-      message: 'spec.maintenance is deprecated; write availability: Maintenance for true, and availability: Active for false'
-    - expression: >-
-        !(dyn(dyn(object)[?'metadata'][?'managedFields'].orValue([])).exists(m,
-        dyn(m[?'fieldsV1'][?'f:spec'][?'f:fencing'][?'f:devices'].orValue({})).exists(k, e, e[?'f:secretRef'].hasValue()) && (oldObject == null ||
-        (m.manager == dyn(request).?options.?fieldManager.orValue('') && (m.operation == 'Apply' || (dyn(request).?options.?fieldManager.orValue('')
-        == 'kubectl-client-side-apply' &&
-        dyn(object)[?'metadata'][?'annotations'][?'kubectl.kubernetes.io/last-applied-configuration'].orValue('').contains('"secretRef":')))))))
-      message: 'spec.fencing.devices[].secretRef is deprecated; remove it: passwords belong in the Secret quorate-fence-devices'
----
-apiVersion: admissionregistration.k8s.io/v1
-kind: ValidatingAdmissionPolicyBinding
-metadata:
-  name: quorate-deprecated-clusternode
-spec:
-  policyName: quorate-deprecated-clusternode
-  validationActions:
-    - Warn
-    - Audit
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
@@ -168,47 +78,6 @@ spec:
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
-  name: quorate-deprecated-guest
-spec:
-  failurePolicy: Ignore
-  matchConstraints:
-    resourceRules:
-      - apiGroups:
-          - quorate.dev
-        apiVersions:
-          - '*'
-        operations:
-          - CREATE
-          - UPDATE
-        resources:
-          - guests
-  validations:
-    - expression: >-
-        !(dyn(dyn(object)[?'metadata'][?'managedFields'].orValue([])).exists(m, m[?'fieldsV1'][?'f:spec'][?'f:nodeName'].hasValue() && (oldObject ==
-        null || (m.manager == dyn(request).?options.?fieldManager.orValue('') && (m.operation == 'Apply' ||
-        (dyn(request).?options.?fieldManager.orValue('') == 'kubectl-client-side-apply' &&
-        dyn(object)[?'metadata'][?'annotations'][?'kubectl.kubernetes.io/last-applied-configuration'].orValue('').contains('"nodeName":')))))))
-      message: spec.nodeName is deprecated; write initialNodeName
-    - expression: >-
-        !(dyn(dyn(object)[?'metadata'][?'managedFields'].orValue([])).exists(m, dyn(m[?'fieldsV1'][?'f:spec'][?'f:volumes'].orValue({})).exists(k, e,
-        e[?'f:storage'].hasValue()) && (oldObject == null || (m.manager == dyn(request).?options.?fieldManager.orValue('') && (m.operation == 'Apply'
-        || (dyn(request).?options.?fieldManager.orValue('') == 'kubectl-client-side-apply' &&
-        dyn(object)[?'metadata'][?'annotations'][?'kubectl.kubernetes.io/last-applied-configuration'].orValue('').contains('"storage":')))))))
-      message: spec.volumes[].storage is deprecated; write storageName
----
-apiVersion: admissionregistration.k8s.io/v1
-kind: ValidatingAdmissionPolicyBinding
-metadata:
-  name: quorate-deprecated-guest
-spec:
-  policyName: quorate-deprecated-guest
-  validationActions:
-    - Warn
-    - Audit
----
-apiVersion: admissionregistration.k8s.io/v1
-kind: ValidatingAdmissionPolicy
-metadata:
   name: quorate-unconverted-guest
 spec:
   failurePolicy: Fail
@@ -244,57 +113,6 @@ spec:
   policyName: quorate-unconverted-guest
   validationActions:
     - Deny
----
-apiVersion: admissionregistration.k8s.io/v1
-kind: ValidatingAdmissionPolicy
-metadata:
-  name: quorate-deprecated-haresource
-spec:
-  failurePolicy: Ignore
-  matchConstraints:
-    resourceRules:
-      - apiGroups:
-          - quorate.dev
-        apiVersions:
-          - '*'
-        operations:
-          - CREATE
-          - UPDATE
-        resources:
-          - haresources
-  validations:
-    - expression: >-
-        !(dyn(dyn(object)[?'metadata'][?'managedFields'].orValue([])).exists(m, m[?'fieldsV1'][?'f:spec'][?'f:group'].hasValue() && (oldObject == null
-        || (m.manager == dyn(request).?options.?fieldManager.orValue('') && (m.operation == 'Apply' ||
-        (dyn(request).?options.?fieldManager.orValue('') == 'kubectl-client-side-apply' &&
-        dyn(object)[?'metadata'][?'annotations'][?'kubectl.kubernetes.io/last-applied-configuration'].orValue('').contains('"group":')))))))
-      message: spec.group is deprecated; write groupName
-    - expression: >-
-        !(dyn(dyn(object)[?'metadata'][?'managedFields'].orValue([])).exists(m, m[?'fieldsV1'][?'f:spec'][?'f:maxRestart'].hasValue() && (oldObject ==
-        null || (m.manager == dyn(request).?options.?fieldManager.orValue('') && (m.operation == 'Apply' ||
-        (dyn(request).?options.?fieldManager.orValue('') == 'kubectl-client-side-apply' &&
-        dyn(object)[?'metadata'][?'annotations'][?'kubectl.kubernetes.io/last-applied-configuration'].orValue('').contains('"maxRestart":')))))))
-      message: spec.maxRestart is deprecated; write maxRestarts
-    - expression: >-
-        !(dyn(dyn(object)[?'metadata'][?'managedFields'].orValue([])).exists(m, m[?'fieldsV1'][?'f:spec'][?'f:maxRelocate'].hasValue() && (oldObject
-        == null || (m.manager == dyn(request).?options.?fieldManager.orValue('') && (m.operation == 'Apply' ||
-        (dyn(request).?options.?fieldManager.orValue('') == 'kubectl-client-side-apply' &&
-        dyn(object)[?'metadata'][?'annotations'][?'kubectl.kubernetes.io/last-applied-configuration'].orValue('').contains('"maxRelocate":')))))))
-      message: spec.maxRelocate is deprecated; write maxRelocations
-    - expression: >-
-        !(dyn(request).?options.?fieldManager.orValue('') == 'kubectl-client-side-apply' &&
-        dyn(object)[?'metadata'][?'annotations'][?'kubectl.kubernetes.io/last-applied-configuration'].orValue('').matches('"failback":(true|false)'))
-      message: 'spec.failback as a boolean is deprecated; write failback: Automatic for true, and failback: Never for false'
----
-apiVersion: admissionregistration.k8s.io/v1
-kind: ValidatingAdmissionPolicyBinding
-metadata:
-  name: quorate-deprecated-haresource
-spec:
-  policyName: quorate-deprecated-haresource
-  validationActions:
-    - Warn
-    - Audit
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
@@ -341,45 +159,6 @@ spec:
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
-  name: quorate-deprecated-hagroup
-spec:
-  failurePolicy: Ignore
-  matchConstraints:
-    resourceRules:
-      - apiGroups:
-          - quorate.dev
-        apiVersions:
-          - '*'
-        operations:
-          - CREATE
-          - UPDATE
-        resources:
-          - hagroups
-  validations:
-    - expression: >-
-        !(dyn(dyn(object)[?'metadata'][?'managedFields'].orValue([])).exists(m, m[?'fieldsV1'][?'f:spec'][?'f:restricted'].hasValue() && (oldObject ==
-        null || (m.manager == dyn(request).?options.?fieldManager.orValue('') && (m.operation == 'Apply' ||
-        (dyn(request).?options.?fieldManager.orValue('') == 'kubectl-client-side-apply' &&
-        dyn(object)[?'metadata'][?'annotations'][?'kubectl.kubernetes.io/last-applied-configuration'].orValue('').contains('"restricted":')))))))
-      message: 'spec.restricted is deprecated; write enforcement: Required for true, and enforcement: Preferred for false'
-    - expression: >-
-        !(dyn(request).?options.?fieldManager.orValue('') == 'kubectl-client-side-apply' &&
-        dyn(object)[?'metadata'][?'annotations'][?'kubectl.kubernetes.io/last-applied-configuration'].orValue('').matches('"failback":(true|false)'))
-      message: 'spec.failback as a boolean is deprecated; write failback: Automatic for true, and failback: Never for false'
----
-apiVersion: admissionregistration.k8s.io/v1
-kind: ValidatingAdmissionPolicyBinding
-metadata:
-  name: quorate-deprecated-hagroup
-spec:
-  policyName: quorate-deprecated-hagroup
-  validationActions:
-    - Warn
-    - Audit
----
-apiVersion: admissionregistration.k8s.io/v1
-kind: ValidatingAdmissionPolicy
-metadata:
   name: quorate-unconverted-hagroup
 spec:
   failurePolicy: Fail
@@ -416,61 +195,6 @@ spec:
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
-  name: quorate-deprecated-harule
-spec:
-  failurePolicy: Ignore
-  matchConstraints:
-    resourceRules:
-      - apiGroups:
-          - quorate.dev
-        apiVersions:
-          - '*'
-        operations:
-          - CREATE
-          - UPDATE
-        resources:
-          - harules
-  validations:
-    - expression: >-
-        !(dyn(dyn(object)[?'metadata'][?'managedFields'].orValue([])).exists(m,
-        m[?'fieldsV1'][?'f:spec'][?'f:nodeAffinity'][?'f:resources'].hasValue() && (oldObject == null || (m.manager ==
-        dyn(request).?options.?fieldManager.orValue('') && (m.operation == 'Apply' || (dyn(request).?options.?fieldManager.orValue('') ==
-        'kubectl-client-side-apply' &&
-        dyn(object)[?'metadata'][?'annotations'][?'kubectl.kubernetes.io/last-applied-configuration'].orValue('').contains('"resources":')))))))
-      message: spec.nodeAffinity.resources is deprecated; write guestNames
-    - expression: >-
-        !(dyn(dyn(object)[?'metadata'][?'managedFields'].orValue([])).exists(m, m[?'fieldsV1'][?'f:spec'][?'f:nodeAffinity'][?'f:strict'].hasValue()
-        && (oldObject == null || (m.manager == dyn(request).?options.?fieldManager.orValue('') && (m.operation == 'Apply' ||
-        (dyn(request).?options.?fieldManager.orValue('') == 'kubectl-client-side-apply' &&
-        dyn(object)[?'metadata'][?'annotations'][?'kubectl.kubernetes.io/last-applied-configuration'].orValue('').contains('"strict":')))))))
-      message: 'spec.nodeAffinity.strict is deprecated; write enforcement: Required for true, and enforcement: Preferred for false'
-    - expression: >-
-        !(dyn(dyn(object)[?'metadata'][?'managedFields'].orValue([])).exists(m,
-        m[?'fieldsV1'][?'f:spec'][?'f:resourceAffinity'][?'f:resources'].hasValue() && (oldObject == null || (m.manager ==
-        dyn(request).?options.?fieldManager.orValue('') && (m.operation == 'Apply' || (dyn(request).?options.?fieldManager.orValue('') ==
-        'kubectl-client-side-apply' &&
-        dyn(object)[?'metadata'][?'annotations'][?'kubectl.kubernetes.io/last-applied-configuration'].orValue('').contains('"resources":')))))))
-      message: spec.resourceAffinity.resources is deprecated; write guestNames
-    - expression: >-
-        !(dyn(dyn(object)[?'metadata'][?'managedFields'].orValue([])).exists(m, m[?'fieldsV1'][?'f:spec'][?'f:resourceAffinity'].hasValue() &&
-        (oldObject == null || (m.manager == dyn(request).?options.?fieldManager.orValue('') && (m.operation == 'Apply' ||
-        (dyn(request).?options.?fieldManager.orValue('') == 'kubectl-client-side-apply' &&
-        dyn(object)[?'metadata'][?'annotations'][?'kubectl.kubernetes.io/last-applied-configuration'].orValue('').contains('"resourceAffinity":')))))))
-      message: spec.resourceAffinity is deprecated; write guestAffinity
----
-apiVersion: admissionregistration.k8s.io/v1
-kind: ValidatingAdmissionPolicyBinding
-metadata:
-  name: quorate-deprecated-harule
-spec:
-  policyName: quorate-deprecated-harule
-  validationActions:
-    - Warn
-    - Audit
----
-apiVersion: admissionregistration.k8s.io/v1
-kind: ValidatingAdmissionPolicy
-metadata:
   name: quorate-unconverted-harule
 spec:
   failurePolicy: Fail
@@ -503,59 +227,6 @@ spec:
   policyName: quorate-unconverted-harule
   validationActions:
     - Deny
----
-apiVersion: admissionregistration.k8s.io/v1
-kind: ValidatingAdmissionPolicy
-metadata:
-  name: quorate-deprecated-replicationjob
-spec:
-  failurePolicy: Ignore
-  matchConstraints:
-    resourceRules:
-      - apiGroups:
-          - quorate.dev
-        apiVersions:
-          - '*'
-        operations:
-          - CREATE
-          - UPDATE
-        resources:
-          - replicationjobs
-  validations:
-    - expression: >-
-        !(dyn(dyn(object)[?'metadata'][?'managedFields'].orValue([])).exists(m, m[?'fieldsV1'][?'f:spec'][?'f:guest'].hasValue() && (oldObject == null
-        || (m.manager == dyn(request).?options.?fieldManager.orValue('') && (m.operation == 'Apply' ||
-        (dyn(request).?options.?fieldManager.orValue('') == 'kubectl-client-side-apply' &&
-        dyn(object)[?'metadata'][?'annotations'][?'kubectl.kubernetes.io/last-applied-configuration'].orValue('').contains('"guest":')))))))
-      message: spec.guest is deprecated; write guestName
-    - expression: >-
-        !(dyn(dyn(object)[?'metadata'][?'managedFields'].orValue([])).exists(m, m[?'fieldsV1'][?'f:spec'][?'f:target'].hasValue() && (oldObject ==
-        null || (m.manager == dyn(request).?options.?fieldManager.orValue('') && (m.operation == 'Apply' ||
-        (dyn(request).?options.?fieldManager.orValue('') == 'kubectl-client-side-apply' &&
-        dyn(object)[?'metadata'][?'annotations'][?'kubectl.kubernetes.io/last-applied-configuration'].orValue('').contains('"target":')))))))
-      message: spec.target is deprecated; write targetNodeName
-    - expression: >-
-        !(dyn(dyn(object)[?'metadata'][?'managedFields'].orValue([])).exists(m, m[?'fieldsV1'][?'f:spec'][?'f:rateMBps'].hasValue() && (oldObject ==
-        null || (m.manager == dyn(request).?options.?fieldManager.orValue('') && (m.operation == 'Apply' ||
-        (dyn(request).?options.?fieldManager.orValue('') == 'kubectl-client-side-apply' &&
-        dyn(object)[?'metadata'][?'annotations'][?'kubectl.kubernetes.io/last-applied-configuration'].orValue('').contains('"rateMBps":')))))))
-      message: spec.rateMBps is deprecated; write bandwidth, with the unit M after the number
-    - expression: >-
-        !(dyn(dyn(object)[?'metadata'][?'managedFields'].orValue([])).exists(m, m[?'fieldsV1'][?'f:spec'][?'f:number'].hasValue() && (oldObject ==
-        null || (m.manager == dyn(request).?options.?fieldManager.orValue('') && (m.operation == 'Apply' ||
-        (dyn(request).?options.?fieldManager.orValue('') == 'kubectl-client-side-apply' &&
-        dyn(object)[?'metadata'][?'annotations'][?'kubectl.kubernetes.io/last-applied-configuration'].orValue('').contains('"number":')))))))
-      message: 'spec.number is deprecated; remove it: the id of a job follows from its guest and target'
----
-apiVersion: admissionregistration.k8s.io/v1
-kind: ValidatingAdmissionPolicyBinding
-metadata:
-  name: quorate-deprecated-replicationjob
-spec:
-  policyName: quorate-deprecated-replicationjob
-  validationActions:
-    - Warn
-    - Audit
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
@@ -599,47 +270,6 @@ spec:
   policyName: quorate-unconverted-replicationjob
   validationActions:
     - Deny
----
-apiVersion: admissionregistration.k8s.io/v1
-kind: ValidatingAdmissionPolicy
-metadata:
-  name: quorate-deprecated-migration
-spec:
-  failurePolicy: Ignore
-  matchConstraints:
-    resourceRules:
-      - apiGroups:
-          - quorate.dev
-        apiVersions:
-          - '*'
-        operations:
-          - CREATE
-          - UPDATE
-        resources:
-          - migrations
-  validations:
-    - expression: >-
-        !(dyn(dyn(object)[?'metadata'][?'managedFields'].orValue([])).exists(m, m[?'fieldsV1'][?'f:spec'][?'f:guest'].hasValue() && (oldObject == null
-        || (m.manager == dyn(request).?options.?fieldManager.orValue('') && (m.operation == 'Apply' ||
-        (dyn(request).?options.?fieldManager.orValue('') == 'kubectl-client-side-apply' &&
-        dyn(object)[?'metadata'][?'annotations'][?'kubectl.kubernetes.io/last-applied-configuration'].orValue('').contains('"guest":')))))))
-      message: spec.guest is deprecated; write guestName
-    - expression: >-
-        !(dyn(dyn(object)[?'metadata'][?'managedFields'].orValue([])).exists(m, m[?'fieldsV1'][?'f:spec'][?'f:target'].hasValue() && (oldObject ==
-        null || (m.manager == dyn(request).?options.?fieldManager.orValue('') && (m.operation == 'Apply' ||
-        (dyn(request).?options.?fieldManager.orValue('') == 'kubectl-client-side-apply' &&
-        dyn(object)[?'metadata'][?'annotations'][?'kubectl.kubernetes.io/last-applied-configuration'].orValue('').contains('"target":')))))))
-      message: spec.target is deprecated; write targetNodeName
----
-apiVersion: admissionregistration.k8s.io/v1
-kind: ValidatingAdmissionPolicyBinding
-metadata:
-  name: quorate-deprecated-migration
-spec:
-  policyName: quorate-deprecated-migration
-  validationActions:
-    - Warn
-    - Audit
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
