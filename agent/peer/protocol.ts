@@ -37,6 +37,7 @@ const stamp = record({
   sourceDataTime: optional(text),
   epoch: optional(number),
   volumes: optional(number),
+  volumeNames: optional(list(text) as Schema<string[]>),
   sessionId: optional(text),
   includedSessionIds: optional(list(text) as Schema<string[]>),
 });

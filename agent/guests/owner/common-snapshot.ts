@@ -1,11 +1,13 @@
 /** Restores consistency after an interrupted replication run has left a guest's volumes at different snapshots. */
-import { type FoundDisk, type Guest, pendingVolumes, rankOf, volumesOf } from "../../../crds/index.ts";
+import { type FoundDisk, type Guest, rankOf, volumesOf } from "../../../crds/index.ts";
 import { QuorateError } from "../../../lib/errors.ts";
 import type { NodeContext } from "../../context.ts";
-import { newestCompleteSet, outsideLastRun } from "../../replication/jobs/index.ts";
 import {
+  type CompleteRun,
   discardDuplicates,
   type JobId,
+  newestCompleteSet,
+  newestRun,
   ownerId,
   type StorageDriver,
   seemsDuplicated,
@@ -14,24 +16,20 @@ import {
 
 type Parts = Pick<NodeContext, "clock" | "log">;
 
-function returnedVolume(guest: Guest, copies: readonly VolumeState[]): string | undefined {
-  const attached = copies.filter(({ id }) => !pendingVolumes(guest).has(id.volume));
-  return outsideLastRun(attached, copies)[0];
-}
-
-/** Refuses a rollback that would undo synchronous writes for the sake of a volume that was added again. */
-export function requireWholeSet(guest: Guest, copies: readonly VolumeState[]): void {
-  const returned = returnedVolume(guest, copies);
-  if (returned === undefined) return;
-  throw new QuorateError(
-    "DataMissing",
-    `the newest copy of Guest "${guest.metadata.name}" lacks volume "${returned}"; remove that volume from the spec to start from it`,
-  );
+/** The run from which the guest starts. @throws QuorateError DataMissing unless the newest one has all `copies` */
+export function requireCompleteRun({ metadata }: Guest, node: string, copies: readonly VolumeState[]): CompleteRun {
+  const run = newestRun(copies);
+  const lacking = copies.find((copy) => !run?.volumes.includes(copy));
+  if (run !== undefined && lacking === undefined) return run;
+  const why = run
+    ? `lacks volume "${lacking?.id.volume}"; remove that volume from the spec to start from it`
+    : "has no complete replication run; it can't start here";
+  throw new QuorateError("DataMissing", `the copy of Guest "${metadata.name}" on ${node} ${why}`);
 }
 
 /** Rolls the copies in `set.ahead` back to the snapshot that all volumes have. Newer data become recovery points. */
 export async function rollBackCopies(
-  set: { readonly name: string; readonly ahead: readonly VolumeState[] },
+  set: CompleteRun,
   job: JobId,
   storageOf: (state: VolumeState) => StorageDriver | undefined,
   { clock, log, guest }: Parts & { readonly guest: string },
@@ -80,7 +78,6 @@ export async function alignChosenCopies(
     const driver = parts.storage(storageName);
     for (const state of (await driver?.inspect([{ vmid, volume }])) ?? []) drivers.set(state, driver);
   }
-  if (returnedVolume(guest, [...drivers.keys()]) !== undefined) return false;
   const set = newestCompleteSet([...drivers.keys()]);
   if (set === undefined || set.ahead.length === 0) return false;
   await rollBackCopies(set, job, (state) => drivers.get(state), { ...parts, guest: guest.metadata.name });

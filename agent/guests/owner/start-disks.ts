@@ -14,11 +14,11 @@ import {
 } from "../../../crds/index.ts";
 import { QuorateError } from "../../../lib/errors.ts";
 import type { NodeContext } from "../../context.ts";
-import { newestCompleteSet, recoverHandover } from "../../replication/jobs/index.ts";
+import { recoverHandover } from "../../replication/jobs/index.ts";
 import { mapSettled } from "../../runtime/index.ts";
 import type { GuestVolume, Storages, VolumeState } from "../../storage/drivers/index.ts";
 import { type Guests, guestDefinition, vmidOf } from "../drivers/index.ts";
-import { requireWholeSet, rollBackCopies } from "./common-snapshot.ts";
+import { requireCompleteRun, rollBackCopies } from "./common-snapshot.ts";
 import { turnIntoCopy } from "./lineage.ts";
 import { isTakenOver, markReplaced, readTakeOver, removeTakeOver, takeOverOf, writeTakeOver } from "./take-over.ts";
 import { withoutUnusedGaps } from "./unused-volumes.ts";
@@ -140,14 +140,7 @@ export async function takeOver(guest: Guest, options: StartDisksOptions, isChose
   }
   const job = replicas.at(-1)?.replicaOf;
   if (job === undefined) return true;
-  requireWholeSet(guest, replicas);
-  const set = newestCompleteSet(replicas);
-  if (set === undefined) {
-    throw new QuorateError(
-      "DataMissing",
-      `the copies of Guest "${name}" on ${node} are of different runs of job ${job}, and none is complete; it can't start here`,
-    );
-  }
+  const set = requireCompleteRun(guest, node, replicas);
   const storageOf = (state: VolumeState) => storages.of(refOf(state)[0]?.storage ?? "");
   await rollBackCopies(set, job, storageOf, { clock, log, guest: name });
   const taken = set.ahead.length === 0 ? replicas : await fromElsewhere(guest, options);

@@ -1,7 +1,6 @@
 import { type Guest, isNewestOn, placedSpec, unusedVolumes } from "../../../crds/index.ts";
 import type { NodeContext } from "../../context.ts";
-import { newestCompleteSet } from "../../replication/jobs/index.ts";
-import type { GuestVolume, Storages, VolumeState } from "../../storage/drivers/index.ts";
+import { type GuestVolume, newestRun, type Storages, type VolumeState } from "../../storage/drivers/index.ts";
 
 interface Parts extends Pick<NodeContext, "node" | "clock"> {
   readonly storages: Pick<Storages, "of" | "localVolumes">;
@@ -17,7 +16,7 @@ export async function withoutUnusedGaps(guest: Guest, { node, clock, storages }:
   const disks: { ref: GuestVolume; state: VolumeState }[] = [];
   for (const ref of storages.localVolumes(guest))
     for (const state of (await storages.of(ref.storage)?.inspect([ref])) ?? []) disks.push({ ref, state });
-  const set = newestCompleteSet(disks.flatMap(({ ref, state }) => (unused.has(ref.volume) ? [] : state)));
+  const set = newestRun(disks.flatMap(({ ref, state }) => (unused.has(ref.volume) ? [] : state)));
   const gaps = new Set<string>();
   for (const { ref, state } of disks.filter(({ ref }) => unused.has(ref.volume))) {
     const fits = set === undefined || state.versions.some(({ name }) => name === set.name);

@@ -8,6 +8,7 @@ import {
   isUserId,
   jobOfSnapshot,
   jobVmid,
+  newestCompleteSet,
   type OtherNodes,
   ownerId,
   type Snapshot,
@@ -17,7 +18,7 @@ import {
   type VolumeState,
 } from "../../storage/drivers/index.ts";
 import { isAddedAfterBase } from "./added-volumes.ts";
-import { alwaysSent, newestCompleteSet, planVolume } from "./planner.ts";
+import { alwaysSent, planVolume } from "./planner.ts";
 import type { ReplicationParts, ReplicationRequest } from "./request.ts";
 import { RunLog } from "./run-log.ts";
 import { SnapshotMutex } from "./snapshot-mutex.ts";

@@ -10,10 +10,9 @@ export { forgetHandover, type HandoverRecord, readHandover, recoverHandover } fr
 export { FREEZES_FROM_SECONDS, retentionOf } from "./job-executor.ts";
 export { copyOnTarget, targetOf } from "./job-status.ts";
 export { NodeReplication, type NodeReplicationOptions } from "./node-replication.ts";
-export { epochOn, newestCompleteSet } from "./planner.ts";
+export { epochOn } from "./planner.ts";
 export { ProgressReporter } from "./progress-reporter.ts";
 export type { ReplicationParts, ReplicationRequest, ReplicationSuccess } from "./request.ts";
-export { outsideLastRun } from "./returned-volumes.ts";
 export { replicate } from "./run.ts";
 export { SnapshotMutex } from "./snapshot-mutex.ts";
 export type { ReplicationTarget, VolumeStream } from "./target.ts";

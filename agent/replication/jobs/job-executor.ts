@@ -1,5 +1,12 @@
 import { isDeepStrictEqual } from "node:util";
-import { bytesOf, type Guest, nodeOfDisk, REPLICATION_JOBS, type ReplicationJob } from "../../../crds/index.ts";
+import {
+  bytesOf,
+  type Guest,
+  nodeOfDisk,
+  pendingVolumes,
+  REPLICATION_JOBS,
+  type ReplicationJob,
+} from "../../../crds/index.ts";
 import { classify, QuorateError } from "../../../lib/errors.ts";
 import { backoffMs, type KubeClient, objectCounter, rfc3339 } from "../../../lib/kube/index.ts";
 import { RecentMap } from "../../../lib/recent-map.ts";
@@ -180,7 +187,7 @@ export class JobExecutor {
       settings: job.spec,
       skipsUnchanged,
       skipsFreeze: intervalSeconds !== undefined && intervalSeconds < FREEZES_FROM_SECONDS,
-      isPartial: this.#isPartial(guest, volumes),
+      inUse: this.#inUse(guest),
       ...this.#retentionScope(guest),
     };
   }
@@ -223,15 +230,16 @@ export class JobExecutor {
             ...(jobs === undefined ? {} : { jobs }),
           };
     const result = await replicate(
-      { ...request, ...scope, ...ofJob, isPartial: this.#isPartial(guest, request.volumes) },
+      { ...request, ...scope, ...ofJob, inUse: this.#inUse(guest) },
       { ...parts, record: async () => undefined, clock: this.#options.clock },
       signal,
     );
     if (result.outcome === "Failed") throw new QuorateError(result, result.message);
   }
 
-  #isPartial(guest: Guest, sent: ReplicationRequest["volumes"]): boolean {
-    return this.#volumesHere(guest).some(({ volume }) => !sent.some((each) => each.volume === volume));
+  #inUse(guest: Guest): string[] {
+    const pending = pendingVolumes(guest);
+    return this.#volumesHere(guest).flatMap(({ volume }) => (pending.has(volume) ? [] : volume));
   }
 
   #volumesHere(guest: Guest): Sender["volumes"] {

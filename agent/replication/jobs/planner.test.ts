@@ -5,7 +5,7 @@ import { ANY_NODE, type Snapshot, type VolumeState } from "../../storage/drivers
 import { snapshotFixture } from "../../storage/drivers/testing/snapshot-fixture.ts";
 import { isAddedAfterBase } from "./added-volumes.ts";
 import { leftovers, planCleanup } from "./cleanup-plan.ts";
-import { newestCompleteSet, planVolume, stepsOf } from "./planner.ts";
+import { planVolume, stepsOf } from "./planner.ts";
 
 const id = { vmid: 100, volume: "root" };
 const job = "100-0";
@@ -397,54 +397,6 @@ describe("what is removed", () => {
       ["3"],
       "what was taken over is no piece",
     );
-  });
-});
-
-describe("what a guest is recovered to", () => {
-  const set = (...volumes: VolumeState[]) => newestCompleteSet(volumes);
-
-  test("in a synchronous session, a snapshot counts once its stamp is stored on all copies", () => {
-    const copy = (...metadata: object[]) => {
-      const state = replica(...["1", "2", "3"].slice(0, Math.max(2, metadata.length)));
-      return { ...state, versions: state.versions.map((each, i) => ({ ...each, ...metadata[i] })) };
-    };
-    const within = { stamp: { sessionId: "a" } };
-    const [first, second] = copy().versions.map(({ name }) => name);
-    assert.equal(set(copy(within, within), copy(within))?.name, first);
-    // A retry sends a later snapshot, and may mark the unstamped one as another node's base.
-    for (const unstamped of [{}, { newestOn: ["n3"] }]) {
-      const copies = [copy(within, unstamped, within), copy(within, within)];
-      assert.deepEqual([set(...copies)?.name, set(...copies.toReversed())?.name], [first, first]);
-    }
-    for (const state of [copy(within, within), copy(within, { stamp: {} }), copy({ stamp: {} })])
-      assert.equal(set(state)?.name, second);
-  });
-
-  test("the newest snapshot all volumes have; the volumes that are ahead are named", () => {
-    assert.equal(set(replica("1", "2"), replica(`11:${own(1)}`, `12:${own(2)}`))?.name, own(2));
-    const along = set(replica("1", `5:${others(3)}`, "2"), replica(`11:${own(1)}`, `15:${others(3)}`));
-    assert.equal(along?.name, others(3), "another job's snapshot that both have is a moment as well");
-    const broken = set(replica("1", "2"), replica(`11:${own(1)}`));
-    assert.equal(broken?.name, own(1));
-    assert.deepEqual(
-      broken?.ahead.map(({ versions }) => versions.at(-1)?.id),
-      ["2"],
-    );
-  });
-
-  test("a copy that somebody wrote to is ahead: no guest starts with that", () => {
-    assert.equal(newestCompleteSet([{ ...replica("1"), writtenBytes: 4096 }])?.ahead.length, 1);
-  });
-
-  test("nothing when a volume is missing or no run was complete", () => {
-    assert.equal(set(replica("1"), absent), undefined);
-    assert.equal(set(replica("1"), replica("2")), undefined);
-    assert.equal(
-      set(replica("1:auto"), replica("1:auto")),
-      undefined,
-      "a user's snapshots are of moments of their own",
-    );
-    assert.equal(set(), undefined);
   });
 });
 

@@ -287,29 +287,6 @@ export function snapshotsOfJob({ versions }: VolumeState, job: JobId): Snapshot[
   return inOrder(versions).filter((snapshot) => snapshot.job === job);
 }
 
-/**
- * The newest snapshot that all of a guest's volumes have, which is the state that a failover starts from. An
- * interrupted run can leave some volumes newer (`ahead`), and a guest must never start from such a mixture. Snapshots
- * of the same name were taken at the same moment, whichever job sent them.
- */
-export function newestCompleteSet(
-  volumes: readonly VolumeState[],
-): { name: string; createdAt: number; ahead: VolumeState[] } | undefined {
-  const [first, ...others] = volumes;
-  const isCommon = ({ job, name }: Snapshot) =>
-    job !== undefined && others.every((other) => other.versions.some((each) => each.name === name));
-  const isStamped = ({ name }: Snapshot) =>
-    volumes.every(({ versions }) => versions.some((each) => each.name === name && each.stamp));
-  // An interrupted transfer can leave a ZFS snapshot without its stamp. It cannot be ranked against synchronous clones,
-  // so only a set with all its stamps supersedes a set from within their session.
-  const stamped = first?.versions.findLast((each) => each.stamp && isCommon(each) && isStamped(each));
-  const mayHaveClones = stamped?.stamp?.sessionId && volumes.some(({ replicaOf }) => replicaOf);
-  const complete = mayHaveClones ? stamped : first?.versions.findLast(isCommon);
-  if (complete === undefined) return undefined;
-  const ahead = volumes.filter((volume) => volume.versions.at(-1)?.name !== complete.name || isWritten(volume));
-  return { name: complete.name, createdAt: complete.createdAt, ahead };
-}
-
 /** The highest mirror epoch in the stamps of these volumes' snapshots, or 0. */
 export function epochOn(volumes: readonly VolumeState[]): number {
   return volumes.flatMap(({ versions }) => versions).reduce((most, { stamp }) => Math.max(most, stamp?.epoch ?? 0), 0);

@@ -27,8 +27,8 @@ export interface ReplicationRequest {
   readonly source: string;
   readonly target: string;
   readonly volumes: readonly GuestVolume[];
-  /** Set if the run leaves out a replicated volume, as around the first copy of a new one. */
-  readonly isPartial?: boolean;
+  /** The replicated volumes that the guest uses. A run without one, such as a new volume's first copy, is incomplete. */
+  readonly inUse?: readonly string[];
   /** The bandwidth limit of the replication run. Absent: no limit. */
   readonly bytesPerSecond?: number;
   readonly retention?: Retention;

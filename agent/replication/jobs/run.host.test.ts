@@ -2,11 +2,10 @@ import assert from "node:assert/strict";
 import { after, before, beforeEach, describe, test } from "node:test";
 import { QuorateError } from "../../../lib/errors.ts";
 import { LONG } from "../../../lib/testing/long.ts";
-import type { GuestVolume } from "../../storage/drivers/index.ts";
+import { type GuestVolume, newestCompleteSet } from "../../storage/drivers/index.ts";
 import { until, whenNotBusy } from "../../storage/drivers/testing/index.ts";
 import { openStorage } from "../../storage/drivers/testing/open-storage.ts";
 import { anyStorage, anyZfs, underTest, zfsFiles } from "../../storage/drivers/testing/under-test.ts";
-import { newestCompleteSet } from "./planner.ts";
 import type { ReplicationParts, ReplicationRequest } from "./request.ts";
 import { replicate } from "./run.ts";
 import {

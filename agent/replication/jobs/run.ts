@@ -4,12 +4,13 @@ import { rfc3339 } from "../../../lib/kube/index.ts";
 import { takeSet } from "../../protection/snapshots/index.ts";
 import {
   type GuestVolume,
-  hasSessions,
   idleStamp,
   inspectVolumes,
   isUserId,
   jobVmid,
-  latestSet,
+  manifestOf,
+  newestCompleteSet,
+  newestRun,
   nextStamp,
   type OtherNodes,
   rememberIdleStamp,
@@ -23,7 +24,7 @@ import {
 import type { Retention } from "./cleanup-plan.ts";
 import { conflictsToSetAside } from "./conflicting-copies.ts";
 import { withoutPartialRun } from "./partial-run.ts";
-import { type ConflictReason, epochOn, newestCompleteSet, planVolume, type VolumePlan } from "./planner.ts";
+import { type ConflictReason, epochOn, planVolume, type VolumePlan } from "./planner.ts";
 import type { ReplicationParts, ReplicationRequest, ReplicationResult, ReplicationSuccess } from "./request.ts";
 import { RunLog } from "./run-log.ts";
 import { SnapshotMutex } from "./snapshot-mutex.ts";
@@ -176,9 +177,9 @@ class Run {
   }
 
   async #send({ disks, copies, volumes, name }: PreparedRun): Promise<ReplicationSuccess> {
-    // A standby may not know an added volume, and takes a run that reached all the others for complete. So a mirror
-    // sends the volumes first that the standby's last complete run lacks.
-    const known = this.#request.mirror && latestSet(copies)?.volumes;
+    // A standby of 0.3.0 reads no manifest, and can take a run without an added volume for complete. So a mirror sends
+    // the volumes first that the standby's last complete run lacks.
+    const known = this.#request.mirror && newestRun(copies)?.volumes;
     const turnOf = (i: number) => Number(known?.some((copy) => copy === copies[i]) ?? false);
     const sent: Awaited<ReturnType<VolumeRun["send"]>>[] = [];
     for (const [i, volume] of [...volumes.entries()].sort(([a], [b]) => turnOf(a) - turnOf(b)))
@@ -218,22 +219,20 @@ class Run {
 
   async #stamp(disks: readonly VolumeState[], observedMs?: number, idle?: Stamp): Promise<Stamp | undefined> {
     const atRest = (await this.#parts.isAtRest?.()) === true;
-    const { mirror, job } = this.#request;
+    const { mirror, job, inUse = [] } = this.#request;
     // A peer that accepts a mirror's run is not running the guest.
     const mayBeStale = mirror === undefined && (await this.#parts.mayBeStale?.());
     const after = mayBeStale ? await this.#idleStamp() : idle;
     const wallMs = observedMs ?? this.#clock.wallMs();
     const stamp = nextStamp(disks, { atRest, mayBeStale, wallMs, after });
     this.#staleAt = mayBeStale && stamp ? Date.parse(stamp.dataTime) / 1000 : undefined;
-    // A storage move sends two disks of a volume.
-    const volumes = new Set(disks.map(({ id }) => id.volume)).size;
-    const isCounted = stamp !== undefined && hasSessions(stamp) && !this.#request.isPartial;
-    if (mirror === undefined) return isCounted ? { ...stamp, volumes } : stamp;
+    const manifest = manifestOf([...disks.map(({ id }) => id.volume), ...inUse]);
+    if (mirror === undefined) return stamp && { ...stamp, ...manifest };
     if (stamp === undefined || disks.some(({ replicaOf }) => replicaOf !== undefined))
       throw new QuorateError("TargetNotReady", `job ${job}: the disks here are not yet those of the guest's last run`);
     const epoch = epochOn(disks);
     const { sourceDataTime: _, ...lineage } = stamp;
-    if (epoch <= mirror.epoch) return { ...lineage, ...mirror, volumes: disks.length, dataTime: rfc3339(wallMs) };
+    if (epoch <= mirror.epoch) return { ...lineage, ...mirror, ...manifest, dataTime: rfc3339(wallMs) };
     throw new QuorateError(
       "StaleEpoch",
       `job ${job}: the disks here are of epoch ${epoch}, but their GuestMirror is of epoch ${mirror.epoch}. Is it from a backup?`,

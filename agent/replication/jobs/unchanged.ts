@@ -5,7 +5,6 @@ import type { Host } from "../../host/index.ts";
 import {
   byStorage,
   type GuestVolume,
-  hasSessions,
   isRetainedId,
   type Observed,
   type ReplicationStorage,
@@ -118,7 +117,7 @@ function confirmable(
     const { run, epoch = 0 } = (mirror === undefined ? last : disk?.versions[at])?.stamp ?? {};
     if (run !== stamp.run || disk?.writtenBytes || (mirror !== undefined && epoch !== mirror.epoch)) return undefined;
     // A volume that has left the set has this snapshot too, and may have been written since.
-    if ((mirror || hasSessions(stamp)) && disk?.versions[at]?.stamp?.volumes !== stamp.volumes) return undefined;
+    if (disk?.versions[at]?.stamp?.volumeNames?.join() !== stamp.volumeNames?.join()) return undefined;
     current.push({ ref, last });
   }
   return current;

@@ -12,11 +12,11 @@ import { QuorateError } from "../../../lib/errors.ts";
 import { rfc3339, TaskRunner } from "../../../lib/kube/index.ts";
 import { RecentMap } from "../../../lib/recent-map.ts";
 import { writeStatus } from "../../runtime/index.ts";
-import { type GuestVolume, latestSet, ownerId, volumeName } from "../../storage/drivers/index.ts";
+import { type GuestVolume, ownerId, volumeName } from "../../storage/drivers/index.ts";
 import { epochOn, forward } from "../jobs/index.ts";
 import type { MirrorParts } from "./parts.ts";
 import { usedBy } from "./quota.ts";
-import { activate, type HeldData, heldOf, isOwn, recordEpoch, release, runOn } from "./roles.ts";
+import { activate, type HeldData, heldOf, isOwn, recordEpoch, release, runOf, runOn } from "./roles.ts";
 import { failureOf } from "./status.ts";
 import { driverOf, isReleased, mayRunHere, mirroredVolumes } from "./volumes.ts";
 
@@ -125,14 +125,14 @@ export class Holder {
       if (isReleased(mirror)) await this.#endClones(mirror);
       await this.#reassign(mirror, volumes);
       let held = await this.#ours(mirror, volumes);
-      entry = entryOf(node, held, volumes.length);
+      entry = entryOf(node, held, volumes);
       if (await this.#change(mirror, volumes, held, signal)) held = await this.#ours(mirror, volumes);
       const isCounted = role === "Standby" && peer(mirror.spec.peerName)?.spec.accept?.room !== undefined;
       const [forwarding] = this.#targetsOf(mirror).flatMap(
         (to) => this.#failures.get(`${mirror.metadata.name} ${to}`) ?? [],
       );
       entry = {
-        ...entryOf(node, held, volumes.length),
+        ...entryOf(node, held, volumes),
         ...(isCounted && { bytes: await usedBy(volumes, this.#parts) }),
         ...forwarding,
       };
@@ -282,9 +282,9 @@ export class Holder {
   }
 }
 
-function entryOf(name: string, held: readonly HeldData[], wanted: number): MirrorVolumes {
+function entryOf(name: string, held: readonly HeldData[], listed: readonly GuestVolume[]): MirrorVolumes {
   const states = held.map(({ state }) => state);
-  const set = latestSet(states, wanted);
+  const set = runOf(held, listed);
   const used = held.filter(({ state }) => set?.volumes.includes(state) ?? true);
   if (used[0] === undefined) return { name };
   const role = used.every(isOwn) ? "Primary" : used.some(isOwn) ? undefined : "Standby";

@@ -10,7 +10,7 @@ import {
   inspectVolumes,
   isNeeded,
   jobOfSnapshot,
-  latestSet,
+  newestRun,
   ownerId,
   type Snapshot,
   type SnapshotRef,
@@ -225,7 +225,7 @@ export class Receiver {
         ]);
         // Keep the newest snapshot that all of the guest's volumes have, because a promotion starts from it. A sender
         // with an outdated list of snapshots may ask to delete it.
-        const whole = latestSet(context.states)?.name;
+        const whole = newestRun(context.states)?.name;
         const keptIds = new Set([...kept, ...history.filter(({ name }) => name === whole)].map(({ id }) => id));
         return { op: "discard", ...target, versions: present.map(own).filter(({ id }) => !keptIds.has(id)) };
       }
@@ -251,12 +251,13 @@ export class Receiver {
     if (received?.epoch === undefined || received.epoch > sender.epoch)
       throw new QuorateError("ProtocolError", `snapshot ${name} comes without the epoch of its sender`);
     const { run } = this.#runFor(sender, grant.mirror, states);
-    const { dataTime: sourceDataTime, volumes } = received;
+    const { dataTime: sourceDataTime, volumes, volumeNames } = received;
     // The peer's clock offset is unknown before the first exchange, but no data are newer than their arrival.
     const dataTime = rfc3339(
       Math.min(Date.parse(sourceDataTime) - this.#aheadMs(sender.peer), this.#parts.clock.wallMs()),
     );
-    const stamp = asStamp({ run, sequence: sequenceOf(name), dataTime, sourceDataTime, epoch: sender.epoch, volumes });
+    const ofRun = { epoch: sender.epoch, volumes, volumeNames };
+    const stamp = asStamp({ run, sequence: sequenceOf(name), dataTime, sourceDataTime, ...ofRun });
     if (stamp !== undefined && stamp.sequence > 0) return stamp;
     throw new QuorateError("ProtocolError", `snapshot ${name} has no valid time; is the sender's clock right?`);
   }

@@ -37,7 +37,7 @@ test("a demotion takes partly restored disks back to their last complete snapsho
   const state = { versions: [mirrored, { name: "of the restore", job: "100-0" }] };
   const { recoveryPoints, parts } = await interruptedRestore(host, state);
   await release(
-    volumes.map((volume) => ({ volume, state })),
+    volumes.map((volume) => ({ volume, state: { id: volume, ...state } })),
     parts,
   );
   assert.deepEqual([recoveryPoints, await readJournal(host, 100)], [["root mirrored", "data mirrored"], undefined]);

@@ -3,10 +3,11 @@ import { QuorateError } from "../../../lib/errors.ts";
 import { turnIntoCopy } from "../../guests/owner/index.ts";
 import { journalFile, readJournal } from "../../protection/snapshots/index.ts";
 import {
+  type CompleteRun,
   type GuestVolume,
   idleStamp,
   inspectVolumes,
-  latestSet,
+  newestRun,
   ownerId,
   snapshotName,
   type VolumeState,
@@ -24,6 +25,12 @@ export interface HeldData {
 export async function heldOf(volumes: readonly GuestVolume[], parts: MirrorParts): Promise<HeldData[]> {
   const states = await inspectVolumes(volumes, (volume) => driverOf(parts, volume));
   return volumes.flatMap((volume, i) => (states[i]?.exists ? { volume, state: states[i] } : []));
+}
+
+/** The newest complete run among the `listed` volumes, of which this node has the `held` ones. */
+export function runOf(held: readonly HeldData[], listed: readonly GuestVolume[]): CompleteRun | undefined {
+  const stateOf = (id: GuestVolume) => held.find(({ volume }) => volume.volume === id.volume)?.state;
+  return newestRun(listed.map((id) => stateOf(id) ?? { id, exists: false, versions: [] }));
 }
 
 export function isOwn({ state }: HeldData): boolean {
@@ -73,7 +80,7 @@ async function abandonRestore(vmid: number, held: readonly HeldData[], parts: Mi
     ...state,
     versions: state.versions.filter(({ job }) => job !== `${vmid}-0`),
   }));
-  const set = latestSet(states, held.length);
+  const set = newestRun(states);
   for (const { volume, state } of held.filter(isOwn)) {
     const { replication } = driverOf(parts, volume);
     const snapshot = state.versions.find(({ name }) => name === set?.name);
@@ -117,10 +124,7 @@ export async function activate(volumes: readonly GuestVolume[], epoch: number, p
     await release(found, parts);
     found = await heldOf(volumes, parts);
   }
-  const set = latestSet(
-    found.map(({ state }) => state),
-    volumes.length,
-  );
+  const set = runOf(found, volumes);
   const held = found.filter(({ state }) => set?.volumes.includes(state));
   if (set === undefined || held[0] === undefined)
     throw new QuorateError("DataMissing", `node "${node}" has no complete copy of the guest`);

@@ -1,8 +1,7 @@
 /** Lets users inspect a copy through a recovery point created from it, so that the copy stays untouched. */
 
 import { INSPECT_ANNOTATION, type ReplicationJob } from "../../../crds/index.ts";
-import { jobVmid } from "../../storage/drivers/index.ts";
-import { newestCompleteSet } from "../jobs/index.ts";
+import { jobVmid, newestRun } from "../../storage/drivers/index.ts";
 import type { DriverWithRecoveryPoints } from "./point.ts";
 
 /** A user's request to inspect a copy expires after this long, so that it cannot recreate a deleted recovery point. */
@@ -23,7 +22,7 @@ export function inspections(jobs: readonly ReplicationJob[], node: string, wallM
   });
 }
 
-/** Exposes a guest's copies for inspection, by creating recovery points from their newest common snapshot. */
+/** Exposes a guest's copies for inspection, by creating recovery points from their newest complete run. */
 export async function showCopies(storage: DriverWithRecoveryPoints, { vmid, keptAt }: Inspection): Promise<void> {
   const shown = (await storage.recoveryPoints.list()).filter(
     (point) => point.volume.vmid === vmid && point.keptAt === keptAt,
@@ -31,9 +30,9 @@ export async function showCopies(storage: DriverWithRecoveryPoints, { vmid, kept
   const ids = (await storage.list()).flatMap(({ id, replicaOf }) =>
     id.vmid === vmid && replicaOf !== undefined ? [id] : [],
   );
-  const set = newestCompleteSet(await storage.inspect(ids));
+  const set = newestRun(await storage.inspect(ids));
   if (set === undefined) return;
-  for (const id of ids)
+  for (const { id } of set.volumes)
     if (!shown.some(({ volume }) => volume.volume === id.volume))
       await storage.recoveryPoints.show(id, set.name, keptAt);
 }

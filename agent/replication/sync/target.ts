@@ -19,12 +19,12 @@ import type { CloneUsage } from "../../peer/index.ts";
 import { KeyedMutex } from "../../runtime/index.ts";
 import {
   type GuestVolume,
+  newestRun,
   type Stamp,
   stampOfRun,
   type VolumeRef,
   type VolumeState,
 } from "../../storage/drivers/index.ts";
-import { newestCompleteSet, outsideLastRun } from "../jobs/index.ts";
 import {
   afterReading,
   covers,
@@ -246,16 +246,14 @@ export class Target {
       added.push(ref);
       used.push(state);
     }
-    // A volume that the last complete run left out must not set the others back.
-    const outside = outsideLastRun(used, [...volumes, ...used]);
-    const set = used.filter(({ id }) => !outside.includes(id.volume));
-    const snapshot = areCopies ? newestCompleteSet(set)?.name : undefined;
+    const { name: last, volumes: set = [] } = newestRun(used) ?? {};
+    const snapshot = areCopies ? last : undefined;
     const stamps = set.flatMap(({ id: { volume }, versions }) =>
       versions.flatMap(({ name, stamp }) => (name === snapshot && stamp ? { ...stamp, volume } : [])),
     );
     return {
       stamp: stampOfClones(copy, stamps, guest),
-      added: added.filter(({ volume }) => !outside.includes(volume)),
+      added: added.filter(({ volume }) => set.some(({ id }) => id.volume === volume)),
       snapshot,
     };
   }

@@ -23,7 +23,9 @@ export interface Stamp {
   readonly continues?: number;
   /** For a mirror's snapshot: `GuestMirror.status.epoch` at the site that took it. */
   readonly epoch?: number;
-  /** With an epoch or sessions: how many volumes the run sends. If fewer have the snapshot, it is incomplete. */
+  /** The manifest of the replication run that took the snapshot: its volumes, sorted. */
+  readonly volumeNames?: string[];
+  /** With an epoch or sessions: how many volumes that run has. */
   readonly volumes?: number;
   /** The session of synchronous replication during which the data were current. */
   readonly sessionId?: string;
@@ -149,7 +151,16 @@ export function asStamp(value: unknown): Stamp | undefined {
   const descent = { ...(isWithin(continues, 1, MAX_RUN) && { continues }), ...sessionsIn(fields) };
   const flags: Partial<Stamp> = { ...(final === true && { final }), ...(interim === true && { interim }) };
   const count = (ofMirror || hasSessions(descent)) && isWithin(volumes, 1, MAX_RUN) && { volumes };
-  return { run, sequence, ...flags, dataTime: rfc3339(time), ...ofMirror, ...count, ...descent };
+  return { run, sequence, ...flags, dataTime: rfc3339(time), ...ofMirror, ...count, ...manifestIn(fields), ...descent };
+}
+
+/** A guest has at most 16 volumes, and two for UEFI and TPM. The limit keeps a peer's stamp within a ZFS property. */
+const MAX_VOLUMES = 64;
+
+function manifestIn({ volumeNames: names }: Record<string, unknown>): Pick<Stamp, "volumeNames"> {
+  const isName = (name: unknown): name is string => typeof name === "string" && /^[a-z0-9-]{1,63}$/.test(name);
+  const isList = Array.isArray(names) && isWithin(names.length, 1, MAX_VOLUMES) && names.every(isName);
+  return isList ? { volumeNames: names } : {};
 }
 
 function timeOf(value: unknown): number {

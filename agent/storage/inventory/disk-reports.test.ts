@@ -3,7 +3,8 @@ import { test } from "node:test";
 import { diskReports, withHandover } from "./disk-reports.ts";
 
 const NAMES = ["root", "data"];
-const guest = { spec: { volumes: NAMES.map((name) => ({ name, storageName: "tank", replicate: true })) } };
+const volumes = NAMES.map((name) => ({ name, storageName: "tank", replicate: true }));
+const guest = { metadata: {}, spec: { volumes }, status: { vmid: 100, volumes } };
 const dataTime = "2026-01-01T00:05:00Z";
 const handover = { run: 2, dataTime, volumes: NAMES.map((volume) => ({ ref: { volume }, version: "1", branch: "b" })) };
 
@@ -59,6 +60,24 @@ test("a first copy that has only GuestSnapshots is incomplete, even without thei
   };
   assert.deepEqual([role("100-user"), role(undefined, "100-user", "100-backup")], ["Incomplete", "Incomplete"]);
   assert.deepEqual([role("100-2"), role("100-user", "100-2"), role("100-2", "100-user")], ["Copy", "Copy", "Copy"]);
+});
+
+test("copies are reported at their newest complete run, and are incomplete outside it", () => {
+  const run = (n, ...volumeNames) => ({ ...snapshot(n), name: `s${n}`, stamp: { ...snapshot(n).stamp, volumeNames } });
+  const shown = (copies) => {
+    const held = Object.entries(copies).map(([volume, versions]) => ({
+      storageName: "tank",
+      state: { id: { vmid: 100, volume }, exists: true, replicaOf: "100-2", versions },
+    }));
+    const reports = diskReports(held, guest, false, ["tank"]);
+    assert.ok(reports.every((report) => !("volumeNames" in report)));
+    return reports.map(({ role, snapshotName }) => snapshotName ?? role);
+  };
+  const [first, second] = [run(1, "data", "root"), run(2, "data", "root")];
+  assert.deepEqual(shown({ root: [first] }), ["Incomplete"]);
+  assert.deepEqual(shown({ root: [run(1, "root"), second] }), ["s1"]);
+  assert.deepEqual(shown({ root: [first, second], data: [first], removed: [second] }), ["s1", "s1", "s2"]);
+  assert.deepEqual(shown({ root: [first, run(2, "root")], data: [first] }), ["s2", "Incomplete"]);
 });
 
 test("a disk whose promotion failed before its snapshot reports the epoch of that promotion", () => {

@@ -1,8 +1,16 @@
 /** Turns the states of a guest's volumes on this node into the entries of its DiskInventory. Pure. */
-import { type DiskReport, type Guest, isSealed, nodeOfDisk, pendingVolumes, volumesOf } from "../../../crds/index.ts";
+import {
+  type DiskReport,
+  type Guest,
+  isSealed,
+  newVolumes,
+  nodeOfDisk,
+  pendingVolumes,
+  volumesOf,
+} from "../../../crds/index.ts";
 import { rfc3339 } from "../../../lib/kube/index.ts";
-import { type HandoverRecord, newestCompleteSet, outsideLastRun } from "../../replication/jobs/index.ts";
-import { isInterim, latestSet, mirrorEpochOn, type Snapshot, type Stamp, type VolumeState } from "../drivers/index.ts";
+import type { HandoverRecord } from "../../replication/jobs/index.ts";
+import { isInterim, mirrorEpochOn, newestRun, type Snapshot, type Stamp, type VolumeState } from "../drivers/index.ts";
 
 export interface HeldVolume {
   readonly storageName: string;
@@ -13,11 +21,17 @@ export interface HeldVolume {
  * Builds the DiskInventory entries for `held`, which are all volumes of one vmid on this node.
  * @param guest the Guest with that vmid, if there is one
  * @param isStandby this site is the standby, so the Guest may list other volumes than the peer sends
+ * @param storages the names of this node's storages
  */
-export function diskReports(held: readonly HeldVolume[], guest: Guest | undefined, isStandby = false): DiskReport[] {
+export function diskReports(
+  held: readonly HeldVolume[],
+  guest: Guest | undefined,
+  isStandby = false,
+  storages: readonly string[] = [],
+): DiskReport[] {
   const copies = held.map(({ state }) => state).filter(({ replicaOf }) => replicaOf !== undefined);
-  const { together, outside = [] }: StartSet =
-    isStandby || guest === undefined ? { together: latestSet(copies)?.volumes ?? [] } : startSet(held, guest);
+  const needed = isStandby || guest === undefined ? undefined : neededCopies(held, guest, storages);
+  const run = newestRun(needed ?? copies);
   return held.map(({ storageName, state }) => {
     const { id, guest: uid, replicaOf } = state;
     const mirrorEpoch = epochOf(state);
@@ -29,43 +43,30 @@ export function diskReports(held: readonly HeldVolume[], guest: Guest | undefine
       ...(mirrorEpoch > 0 && { mirrorEpoch }),
     };
     if (replicaOf === undefined) return { ...place, role: "Own", ...ofOwnDisk(state) };
-    if (outside.includes(id.volume)) return { ...place, role: "Incomplete" };
-    const { name } = newestCompleteSet(together.includes(state) ? together : [state]) ?? {};
-    const snapshot = state.versions.find((each) => each.name === name);
+    // A copy outside the run is unusable if the guest needs it. Otherwise, as for a removed volume, it stands alone.
+    const inRun = state.versions.find(({ name }) => name === run?.name);
+    const snapshot = needed?.includes(state) ? inRun : (inRun ?? lastSnapshotOf(state));
     return snapshot === undefined || isInterim(state.versions.filter(({ order }) => order <= snapshot.order))
       ? { ...place, role: "Incomplete" }
       : { ...place, role: "Copy", ...ofSnapshot(snapshot) };
   });
 }
 
-interface StartSet {
-  readonly together: readonly VolumeState[];
-  /** The volumes whose copies would set the others back. */
-  readonly outside?: readonly string[];
+/** The copies without which the guest cannot start here, including absent ones. Those awaiting hot-plug are optional. */
+function neededCopies(held: readonly HeldVolume[], guest: Guest, storages: readonly string[]): VolumeState[] {
+  const [pending, fresh] = [pendingVolumes(guest), newVolumes(guest)];
+  return volumesOf(guest).flatMap(({ name: volume, storageName, replicate }) => {
+    if (!replicate || pending.has(volume)) return [];
+    const { state } = held.find((each) => each.state.id.volume === volume && each.storageName === storageName) ?? {};
+    if (state !== undefined) return state.replicaOf === undefined ? [] : state;
+    const absent = { id: { vmid: guest.status?.vmid ?? 0, volume }, exists: false, versions: [] };
+    return storages.includes(storageName) && !fresh.has(volume) ? absent : [];
+  });
 }
 
-/**
- * The copies from which the guest would start. A volume awaiting hot-plug is included only if it has the newest
- * snapshot that the other volumes share.
- */
-function startSet(held: readonly HeldVolume[], guest: Guest): StartSet {
-  const isUsed = ({ storageName, state }: HeldVolume) =>
-    volumesOf(guest).some((it) => it.replicate && it.name === state.id.volume && it.storageName === storageName);
-  const replicated = held
-    .filter((each) => each.state.replicaOf !== undefined && isUsed(each))
-    .map(({ state }) => state);
-  const pending = pendingVolumes(guest);
-  const attached = replicated.filter(({ id }) => !pending.has(id.volume));
-  const outside = outsideLastRun(
-    attached,
-    held.map(({ state }) => state),
-  );
-  const required = attached.filter(({ id }) => !outside.includes(id.volume));
-  if (pending.size === 0) return { together: required, outside };
-  const set = newestCompleteSet(required);
-  const hasArrived = ({ id, versions }: VolumeState) =>
-    pending.has(id.volume) && versions.some(({ name }) => name === set?.name);
-  return { together: replicated.filter((state) => required.includes(state) || hasArrived(state)), outside };
+function lastSnapshotOf(state: VolumeState): Snapshot | undefined {
+  const last = newestRun([state]);
+  return state.versions.find(({ name }) => name === last?.name);
 }
 
 /**
@@ -126,8 +127,9 @@ function ofOwnDisk({ stamp, versions }: VolumeState): Lineage {
   return { run: stamp.run, final: true, dataTime, ...(isSealed(stamp) && { sessionId, includedSessionIds }) };
 }
 
-function withoutEpoch({ epoch: _, volumes: _count, sourceDataTime: _time, interim: _flag, ...stamp }: Stamp): Lineage {
-  return stamp;
+function withoutEpoch(stamp: Stamp): Lineage {
+  const { epoch: _, volumes: _count, volumeNames: _names, sourceDataTime: _time, interim: _flag, ...lineage } = stamp;
+  return lineage;
 }
 
 /** A promotion can fail between activating a disk and taking the snapshot of its epoch. The disk's stamp has it then. */

@@ -306,7 +306,8 @@ export class Inventory {
     const found: DiskReport[] = [];
     for (const [vmid, all] of Map.groupBy(held, ({ state }) => state.id.vmid)) {
       const guest = byVmid.get(vmid);
-      const plain = diskReports(all, guest, guest && this.#options.locks.isHeld(guest.metadata.name, "Standby"));
+      const isStandby = guest && this.#options.locks.isHeld(guest.metadata.name, "Standby");
+      const plain = diskReports(all, guest, isStandby, [...this.#observers.keys()]);
       const withSync = (guest && (await this.#options.syncCopies.shownIn(plain, guest))) ?? plain;
       const reports = (guest && (await this.#withAbandonedRestore(withSync, vmid, guest))) ?? withSync;
       const hasRecoveryPoint = recoveryPoints.some((point) => point.vmid === vmid);
