@@ -273,7 +273,7 @@ export class Receiver {
       clock,
       log,
       isMember: () => true,
-      vmidOf: () => undefined,
+      vmidOf: () => grant.vmid,
       mayList: allows,
       mayReceive: allows,
       hasFileSystems: () => isContainer(grant.mirror),
