@@ -90,7 +90,7 @@ export class KeeperClient {
 
   /**
    * Sets or clears the keeper's expiry time for `spec.quorumOverride`, which lets a minority of hosts run guests.
-   * @throws QuorateError, also if the keeper is too old to support this request
+   * @throws QuorateError
    */
   async override(override: OverrideLimit | undefined): Promise<KeeperStatus> {
     return (await this.#ask("override", override === undefined ? {} : { override })) as KeeperStatus;

@@ -136,7 +136,7 @@ export function verdictOf(
   const ready = findCondition(clone, "Ready");
   if (source?.state === "Failed") return failed(source.reason ?? "SourceFailed", source.message ?? "");
   const isReady = readiness.type === "Console" ? !!findCondition(clone, CONSOLE_PRINTED) : ready?.status === "True";
-  // Older agents ignore `spec.source` and boot the test Guest on empty disks, which must not pass the FailoverTest.
+  // Only a clone that runs on the filled disks may pass the FailoverTest.
   if (isReady && state === "Running" && source?.state === "Filled") {
     const address = readiness.address ?? addresses[0] ?? "";
     if (readiness.type === "TCP" && guest.status?.addresses?.includes(address))

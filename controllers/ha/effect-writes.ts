@@ -90,7 +90,7 @@ function bindingWrite(
       `Guest "${name}" is bound to ${owner ?? "no node"}, not to ${from}; its move to ${node} is decided again`,
     );
   }
-  // Agents of older releases start a moved guest only if `Guest.status.migrationUid` names its Migration.
+  // `Guest.status.migrationUid` tells the Migration that the next result of a start is its own.
   const migration = migrations.find(
     ({ spec, status }) => spec.guestName === name && spec.targetNodeName === node && !status?.completionTime,
   );

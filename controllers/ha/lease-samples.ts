@@ -92,7 +92,7 @@ function sample(
   };
 }
 
-/** The worst-case age of the corosync membership in a Lease. Assumed for older agents, which do not report the age. */
+/** The worst-case age of the corosync membership in a Lease. Assumed if the Lease states none. */
 const UNKNOWN_AGE_MS = 3_000;
 
 /**

@@ -148,12 +148,6 @@ function transferProblem(site: Site, record: GuestMirror): Explanation | undefin
         ? `the peer has no record of it; is "${metadata.name}" in accept.guestNames of its ClusterPeer?`
         : "the peer mirrors this guest no more, and may run it; apply its Mirror there again, delete this GuestMirror, or promote it unplanned once it is stopped there",
     ];
-  const old = site.alive.find((node) => !link.status?.nodes?.some(({ name }) => name === node));
-  if (old !== undefined)
-    return [
-      "AgentTooOld",
-      `the agent of ${old} does not support mirrors, and would start the guest without the peer's confirmation; upgrade it`,
-    ];
   if (role !== "Primary") return undefined;
   if (peer?.refusal !== undefined) return ["RefusedByPeer", `the peer reports: ${peer.refusal}`];
   if (transfer?.state === "Failed") return [transfer.reason ?? "TransferFailed", transfer.message ?? ""];

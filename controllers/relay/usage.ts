@@ -1,9 +1,6 @@
 /** The protocol for reading resource usage from an agent: each `UsageRequest` frame gets one JSON frame in reply. */
 
-/**
- * The `targetName` of a ConsoleSession that reads resource usage. No Guest can have this name, so an older agent that
- * does not know such sessions cannot open a guest's console by mistake.
- */
+/** The `targetName` of a ConsoleSession that reads resource usage. No Guest can have this name. */
 export const USAGE_TARGET = "node.usage";
 
 export type UsageRange = "Hour" | "Day";

@@ -141,7 +141,7 @@ export interface LeaseBeat {
   readonly milliseconds: number;
 }
 
-/** Parses a Lease's boot ID and uptime. Undefined if malformed or missing, as with older agents. */
+/** Parses a Lease's boot ID and uptime. Undefined if malformed or missing. */
 export function parseBeat(annotation: string | undefined): LeaseBeat | undefined {
   const [, bootId, milliseconds] = /^([A-Za-z0-9.-]{1,80}):(\d{1,15})$/.exec(annotation ?? "") ?? [];
   return bootId === undefined ? undefined : { bootId, milliseconds: Number(milliseconds) };
@@ -166,11 +166,11 @@ export interface NodeMembership {
   /** The corosync node IDs of the members. */
   readonly members: readonly number[];
   readonly nodeId: number;
-  /** The members' names in corosync's node list, in the order of `members`. Older agents omit it. */
+  /** The members' names in corosync's node list, in the order of `members`. */
   readonly names?: readonly string[];
-  /** The other names in corosync's node list. Omitted if empty, and by older agents. */
+  /** The other names in corosync's node list. Omitted if empty. */
   readonly absent?: readonly string[];
-  /** The time between querying corosync and writing this membership to the Lease. Older agents omit it. */
+  /** The time between querying corosync and writing this membership to the Lease. */
   readonly ageMilliseconds?: number;
   /** Votes that a quorum device gives to this membership; absent without one. */
   readonly qdeviceVotes?: number;

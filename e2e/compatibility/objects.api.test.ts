@@ -18,9 +18,21 @@ import { upgradeText } from "../../plugin/upgrade/text.ts";
 import { applyKinds, listOf, openDefinitions, renderChart, restore } from "./chart-api.ts";
 import { fixtureOf, missingIn, type StoredObject } from "./fixtures.ts";
 import { FIRST, LATEST, NUMBERED, RELEASED, ROOT } from "./release.ts";
+import { listed } from "./surface.ts";
 
 const FIXTURES = join(import.meta.dirname, "fixtures");
 const FORMER = readFileSync(join(FIXTURES, "former-names.yaml"), "utf8");
+
+const FIELDS = new Set(listed().map((entry) => entry.split(" ")[1]));
+const PARENTS = new Set([...FIELDS].map((path = "") => path.replace(/\.\w+$/, "")));
+
+/** A recorded status without its internal fields, which a later release may drop. */
+function promised(value: unknown, path: string): unknown {
+  if (Array.isArray(value)) return value.map((item) => promised(item, `${path}[]`));
+  if (typeof value !== "object" || value === null || !PARENTS.has(path)) return value;
+  const kept = Object.entries(value).filter(([key]) => FIELDS.has(`${path}.${key}`));
+  return Object.fromEntries(kept.map(([key, child]) => [key, promised(child, `${path}.${key}`)]));
+}
 
 function recoveredAt(commit, site) {
   const { recovered, reports } = fixtureOf(commit);
@@ -104,7 +116,7 @@ describe("objects of earlier releases", { skip: whyNoControlPlane() ?? false, ti
       for (const { apiVersion, kind, metadata, spec, status } of recorded) {
         if (apiVersion.startsWith("quorate.dev/"))
           assert.deepEqual(
-            missingIn(objects[`${kind}/${metadata.name}`], { spec, status }),
+            missingIn(objects[`${kind}/${metadata.name}`], { spec, status: promised(status, `${kind}.status`) }),
             [],
             `${kind} ${metadata.name}`,
           );

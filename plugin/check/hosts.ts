@@ -57,11 +57,10 @@ async function askPod(
   const storages = `--storages=${JSON.stringify(spec?.storages ?? [])}`;
   const check = ["check", "--json", "--mode=DaemonSet", `--node-name=${pod.spec?.nodeName}`, storages];
   const extraMs = TRIAL_MS * (spec?.storages?.length ?? 0);
-  const { stdout, stderr, failure } = await execInAgent(pod, flags, check, { extraMs });
+  const { stdout, failure } = await execInAgent(pod, flags, check, { extraMs });
   try {
     return JSON.parse(stdout) as HostCheck;
   } catch {
-    if (stderr.includes('no part "check"')) return "its agent is older than this command; upgrade the chart";
     const remedy = `try again, or see kubectl describe pod ${pod.metadata.name} -n ${pod.metadata.namespace}`;
     return `it could not be asked: ${failure ?? "its answer is not JSON"}; ${remedy}`;
   }

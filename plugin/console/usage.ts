@@ -8,7 +8,6 @@ import {
   type UsageRange,
   type UsageRequest,
 } from "../../controllers/relay/index.ts";
-import { classify, QuorateError } from "../../lib/errors.ts";
 import { openSession, type SessionContext } from "./session.ts";
 
 /** A connection for querying one agent's resource usage statistics. It opens on demand, and closes on abort. */
@@ -25,13 +24,13 @@ export class UsageSession {
 
   /**
    * The resource usage history of the guest with this uid, or of the host if no uid is given.
-   * @throws QuorateError if the agent cannot be reached; NotSupported if it is of an older release
+   * @throws QuorateError if the agent cannot be reached
    */
   history(range: UsageRange, guestUid?: string): Promise<UsageHistory> {
     return this.#ask({ ask: "History", range, guestUid });
   }
 
-  /** The space used in the node's storage pools. @throws QuorateError if the agent is unreachable or too old */
+  /** The space used in the node's storage pools. @throws QuorateError if the agent cannot be reached */
   pools(): Promise<PoolUsage[]> {
     return this.#ask({ ask: "Pools" });
   }
@@ -52,17 +51,7 @@ export class UsageSession {
     return answer;
   }
 
-  async #open(): Promise<Duplex> {
-    try {
-      return await openSession(this.#place, { type: "Usage", targetName: USAGE_TARGET, nodeName: this.#node });
-    } catch (error) {
-      const { reason, message } = classify(error);
-      const older = (what: string) =>
-        new QuorateError("NotSupported", `${what} of an older release, which reports no usage; upgrade Quorate`);
-      // An agent too old to report resource usage takes the request for an unknown guest's console: hence WrongNode.
-      if (reason === "WrongNode") throw older(`the agent of node "${this.#node}" is`);
-      if (message.includes('Unsupported value: "Usage"')) throw older("the CRDs are");
-      throw error;
-    }
+  #open(): Promise<Duplex> {
+    return openSession(this.#place, { type: "Usage", targetName: USAGE_TARGET, nodeName: this.#node });
   }
 }

@@ -140,7 +140,7 @@ async function deleteDependents(name: string, others: readonly Guest[], removal:
 
 /**
  * Deletes the objects that `find` returns. A failure is only printed, because the Guest is already gone and its disks
- * must still be removed. NotFound is ignored: an older release lacks some kinds.
+ * must still be removed.
  */
 async function deleteFound(
   name: string,
@@ -153,8 +153,7 @@ async function deleteFound(
     await deleteAll(client, writes);
     if (writes.length > 0) printer.line(`${name}: deleted its ${what}`);
   } catch (error) {
-    if (!(error instanceof NotFoundError))
-      printer.line(`${name}: could not delete its ${what}, if any: ${classify(error).message}`);
+    printer.line(`${name}: could not delete its ${what}, if any: ${classify(error).message}`);
   }
 }
 

@@ -109,7 +109,7 @@ function failsOverFast(hosts: readonly HostCheck[], { failover }: Choices): bool
 
 function networksOf(hosts: Hosts): { networks: string[]; leftOut: string[] } {
   const { networks: all, leftOut } = sharedNetworks(hosts);
-  // Corosync's links should use separate network cards. If an older agent does not report which card has which address,
+  // Corosync's links should use separate network cards. If an agent cannot report which card has which address,
   // propose only IPv4 networks: an IPv6 network usually shares a card with one of them.
   const ipv4 = all.filter((network) => !network.includes(":"));
   const networks = ipv4.length > 0 && [...hosts.values()].some((host) => !host.addressDetails) ? ipv4 : all;

@@ -1,7 +1,4 @@
-/**
- * `kubectl quorate promote --dry-run`. The plugin predicts the outcome itself, because older controllers would carry
- * out a Promotion object even if it was meant as a dry run.
- */
+/** `kubectl quorate promote --dry-run`. The plugin predicts the outcome itself, and creates no Promotion. */
 import { forecastPromotion, type PromotionForecast } from "../../controllers/mirrors/index.ts";
 import { CLUSTER_PEERS, GUEST_MIRRORS, GUESTS, type GuestMirror, REPLICATION_POLICIES } from "../../crds/index.ts";
 import { QuorateError } from "../../lib/errors.ts";

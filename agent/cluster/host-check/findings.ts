@@ -25,7 +25,7 @@ export interface HostCheck {
   readonly findings: readonly Finding[];
   /** The host's IP addresses, with prefix length. */
   readonly addresses: readonly string[];
-  /** Includes the addresses of interfaces that are down. Absent in older releases, and without iproute2. */
+  /** Includes the addresses of interfaces that are down. Absent without iproute2. */
   readonly addressDetails?: readonly AddressDetails[];
   /** The host's ZFS pools and their top-level datasets, as candidate storages. Older Quorate releases omit this. */
   readonly datasets?: readonly string[];

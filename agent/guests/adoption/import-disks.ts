@@ -21,8 +21,8 @@ export async function importDisks(
   { node, namespace, storages, drivers }: ImportParts,
 ): Promise<string[]> {
   const { name, uid } = guest.metadata;
-  // A user must confirm that the guest is stopped on its old hypervisor. The agent checks this too, because controllers
-  // of an earlier release bind an imported Guest without that confirmation.
+  // A user must confirm that the guest is stopped on its old hypervisor. The agent checks this too, because an
+  // earlier release may have stored the Guest as bound without that confirmation.
   if (decidedOf(guest) !== "Adopt")
     throw new QuorateError(
       "NothingToAdopt",

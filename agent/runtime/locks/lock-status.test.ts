@@ -5,18 +5,17 @@ import { ManualClock } from "../../../lib/kube/testing/index.ts";
 import { GuestLocks } from "./guest-locks.ts";
 import { LockStatus } from "./lock-status.ts";
 
-function node(status = {}, versions = ["2", "2"], pruned = {}) {
+function node(status = {}) {
   const guest = { metadata: { namespace: "lab", name: "web1", uid: "u1" }, status: { nodeName: "n1", ...status } };
   const writes = [];
   const mergePatch = async (_type, _key, change) => {
     writes.push(change);
-    const merged = { ...guest.status, ...change.status, ...pruned };
+    const merged = { ...guest.status, ...change.status };
     guest.status = JSON.parse(JSON.stringify(merged, (_, value) => value ?? undefined));
   };
   const locks = new GuestLocks(new ManualClock());
   const caches = {
     guests: () => [guest],
-    nodes: () => versions.map((version) => ({ status: { agent: { version } } })),
   };
   const reporter = new LockStatus({ node: "n1", client: { mergePatch }, locks, caches });
   const report = async () => {
@@ -38,7 +37,7 @@ it("shows a lock while it is held, and writes nothing for replication runs", asy
   assert.equal(manualLock(guest), undefined, "HA does not obey it");
   lock.release();
   await report();
-  assert.deepEqual([guest.status, writes.length], [{ nodeName: "n1" }, 3]);
+  assert.deepEqual([guest.status, writes.length], [{ nodeName: "n1" }, 2]);
 });
 
 it("names the run for which a migration waits", async () => {
@@ -68,18 +67,4 @@ it("leaves a lock that an administrator has set", async () => {
   lock.release();
   await report();
   assert.deepEqual(guest.status, { nodeName: "n1", lock: "Backup" });
-});
-
-it("sets no lock that an agent of another release could obey", async () => {
-  const { guest, report, backUp } = node({}, ["1", "2"]);
-  await backUp();
-  await report();
-  assert.deepEqual(guest.status, { nodeName: "n1", lockHolder: { message } });
-});
-
-it("sets no lock while the CRD does not store its holder", async () => {
-  const { guest, report, backUp } = node({}, ["2"], { lockHolder: null });
-  await backUp();
-  await report();
-  assert.deepEqual(guest.status, { nodeName: "n1" });
 });

@@ -1,4 +1,4 @@
-import { type ClusterNode, GUESTS, type Guest, manualLock } from "../../../crds/index.ts";
+import { GUESTS, type Guest, manualLock } from "../../../crds/index.ts";
 import { ConflictError, type KubeApi } from "../../../lib/kube/index.ts";
 import { patchStatus } from "../status-writer.ts";
 import { describeHolder, type Holder } from "./conflicts.ts";
@@ -8,7 +8,7 @@ interface LockStatusOptions {
   readonly node: string;
   readonly client: Pick<KubeApi, "mergePatch">;
   readonly locks: GuestLocks;
-  readonly caches: { guests(): readonly Guest[]; nodes(): readonly ClusterNode[] };
+  readonly caches: { guests(): readonly Guest[] };
 }
 
 interface Shown {
@@ -18,7 +18,7 @@ interface Shown {
 }
 
 /**
- * Maps operations to `Guest.status.lock` values, most important first. Add no new values: an older CRM would not clear
+ * Maps operations to `Guest.status.lock` values, most important first. Add no new values: the CRM of the last release would not clear
  * them after a fence. Replication and mirror runs are omitted, because they are too frequent.
  */
 const SHOWN: readonly (readonly [Holder["operation"], string])[] = [
@@ -82,13 +82,8 @@ export class LockStatus {
   #write(guest: Guest, holder: Shown | undefined): Promise<void> | undefined {
     const { lock: shown, lockHolder } = guest.status ?? {};
     if (holder === undefined && lockHolder === undefined) return undefined;
-    // Leave `status.lock` unset while agent versions differ. If the guest moved to an older agent's node with that
-    // field set, the agent would never start it.
-    const versions = new Set(this.#options.caches.nodes().flatMap(({ status }) => status?.agent?.version ?? []));
     const manual = manualLock(guest);
-    // Set `status.lock` only once the API server has stored `status.lockHolder`, a field that older CRDs lack. Without
-    // that field, the agent would mistake its own lock for an administrator's, and never clear it.
-    const own = manual === undefined && versions.size <= 1 && lockHolder !== undefined ? holder?.lock : undefined;
+    const own = manual === undefined ? holder?.lock : undefined;
     const lock = manual ?? own;
     if (lock === shown && holder?.message === lockHolder?.message) return undefined;
     const status = { lock: lock ?? null, lockHolder: holder ? { lock: own ?? null, message: holder.message } : null };

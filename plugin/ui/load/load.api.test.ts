@@ -8,7 +8,6 @@ import { join } from "node:path";
 import { after, afterEach, before, describe, it } from "node:test";
 import { pino } from "pino";
 import { ConsoleSessions } from "../../../agent/guests/console/sessions.ts";
-import { Targets } from "../../../agent/guests/console/targets.ts";
 import { machineConsole } from "../../../agent/guests/drivers/machine/console.ts";
 import { runtimeFolder } from "../../../agent/guests/drivers/names.ts";
 import { History } from "../../../agent/guests/usage/history.ts";
@@ -48,10 +47,7 @@ function samples(fromAge, toAge, size) {
   return history;
 }
 
-/**
- * Real roles, relay, sessions and screens, with fake samples and serial ports. web1 moved from n2 to n1, and n3 has an
- * older agent.
- */
+/** Real roles, relay, sessions and screens, with fake samples and serial ports. web1 moved from n2 to n1. */
 describe("load, pools and consoles in Chromium", { skip }, () => {
   const undo = new AsyncDisposableStack();
   const hosts = { n1: new FakeHost(), n2: new FakeHost() };
@@ -213,15 +209,7 @@ describe("load, pools and consoles in Chromium", { skip }, () => {
     assert.equal(await page.locator(".cursor").count(), 4);
   });
 
-  it("has a note for an older agent, and for a viewer", async (t) => {
-    // Such an agent takes an unknown type for a console.
-    const { serve } = Targets.prototype;
-    t.mock.method(Targets.prototype, "serve", function (session, ...rest) {
-      return serve.call(this, { ...session, spec: { ...session.spec, type: "Unknown" } }, ...rest);
-    });
-    await open("hosts/n3");
-    await sees('The agent of node "n3" is of an older release', ".load");
-    await page.locator(".load").screenshot({ path: join(OUT, "older-agent.png") });
+  it("has a note for a viewer", async () => {
     await open("hosts/n1", await uiOf(await controlPlane.kubeconfigFor({ name: "vera" })));
     await sees("The role quorate-operator allows it", ".load");
   });

@@ -70,6 +70,5 @@ function problemOf(error: unknown, node: string): string {
   const { reason, message } = classify(error);
   if (reason === "Forbidden" && message.includes('cannot create resource "consolesessions"'))
     return "Graphs and pools come from the agents, and you may not open a session with them. The role quorate-operator allows it.";
-  if (reason === "NotSupported") return `${message.charAt(0).toUpperCase()}${message.slice(1)}.`;
   return `No answer from ${node}: ${message}`;
 }

@@ -56,7 +56,7 @@ export class ClusterStartup {
       // If the API server went down first, the status still shows the run from before the shutdown.
       const running =
         startTime !== before && state === "Running" && findCondition(guest, "Ready")?.reason !== "WaitingForCopy";
-      // An agent of 0.2.0 reports the start by its host's clock, which may be ahead.
+      // The start time comes from another clock, which may be ahead.
       const ranMs = running ? Math.max(0, clock.wallMs() - Date.parse(startTime)) : 0;
       const delay = Math.max(0, startDelaySeconds * 1000 - ranMs);
       return { id: name, vmid, ...(order !== undefined && { order }), delay, onBoot: false, running, isRemote: true };

@@ -71,7 +71,6 @@ spec:
                 - rule: self == oldSelf
                   reason: FieldValueForbidden
                   message: a ConsoleSession cannot change; delete it and open another
-                # An agent of an older release takes an unknown type for a console. No Guest can have this name.
                 - rule: self.type != 'Usage' || self.targetName == 'node.usage'
                   fieldPath: .targetName
                   message: a Usage session is about its whole node; write node.usage
