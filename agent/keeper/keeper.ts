@@ -75,17 +75,10 @@ export class Keeper {
   }
 
   #restore(): void {
-    const { log, record, bootId, state } = this.#parts;
+    const { log, record, state } = this.#parts;
     const last = record.load();
     try {
-      const stored = state.load();
-      // Even without a state file, the watchdog counts as armed if it is active and a keeper has petted it since boot.
-      const isLeft = stored === undefined && last !== undefined && this.#watchdog.facts().active === true;
-      // The last keeper may have ended before it could write that the host must reset.
-      if (stored?.bootId === bootId) this.#state = { ...stored, ...(last?.expiring && { expiring: true }) };
-      else if (this.#watchdog.isOpen || isLeft) this.#assumeArmed("is gone", last);
-      else if (stored?.armed === true)
-        log.warn({ since: stored.since }, "the watchdog was last armed in an earlier boot, and is not armed");
+      this.#takeOver(state.load(), last);
     } catch (error) {
       if (this.#watchdog.isOpen && last !== undefined) this.#assumeArmed(`cannot be read (${messageOf(error)})`, last);
       else {
@@ -103,6 +96,18 @@ export class Keeper {
     this.#aliveAtMs = last?.aliveAtMs ?? last?.askedAtMs;
     this.#history = last ?? { askedAtMs: Number.NEGATIVE_INFINITY, ringId: undefined };
     log.warn({ since: this.#state.since, expiring: this.#state.expiring }, "armed by an earlier keeper: resuming");
+  }
+
+  /** Continues with the last keeper's state, if that is from this boot. */
+  #takeOver(stored: StoredState | undefined, last: Proof | undefined): void {
+    const { log, bootId } = this.#parts;
+    // Even without a state file, the watchdog counts as armed if it is active and a keeper has petted it since boot.
+    const isLeft = stored === undefined && last !== undefined && this.#watchdog.facts().active === true;
+    // The last keeper may have ended before it could write that the host must reset.
+    if (stored?.bootId === bootId) this.#state = { ...stored, ...(last?.expiring && { expiring: true }) };
+    else if (this.#watchdog.isOpen || isLeft) this.#assumeArmed("is gone", last);
+    else if (stored?.armed === true)
+      log.warn({ since: stored.since }, "the watchdog was last armed in an earlier boot, and is not armed");
   }
 
   /** Treats the watchdog as armed. Used if it is open or active, but the state file is missing or unreadable. */
@@ -361,9 +366,8 @@ export class Keeper {
 
   #status(): KeeperStatus {
     const { armed, expiring, since, override } = this.#state;
-    const { identity, nowayout } = this.#watchdog.facts();
-    const { timeoutSeconds, isHeld, unfitness, petAtMs } = this.#watchdog;
-    const error = this.#error ?? unfitness?.message;
+    const device = this.#deviceStatus();
+    const error = this.#error ?? this.#watchdog.unfitness?.message;
     const { leaseMaxAgeMilliseconds: leaseMaxAgeMs } = this.#parts.config;
     const livesByLease = armed && !expiring && !this.#hasFreshProof() && this.#isLeaseFresh();
     return {
@@ -373,22 +377,30 @@ export class Keeper {
       armed: armed || this.#unreadable !== undefined || this.#command === "arm" || this.#command === "disarm",
       expiring,
       ...(this.#state.outlived === true ? { outlived: true } : {}),
-      device: this.#parts.config.device,
-      askedSeconds: this.#parts.config.timeoutSeconds,
+      ...device,
       quorate: this.#hasFreshProof(),
-      held: isHeld,
       ...(leaseMaxAgeMs === undefined ? {} : { leaseMaxAgeMs }),
       ...(livesByLease ? { livesByLease } : {}),
       ...(this.#isSettling ? { settling: true } : {}),
       ...(override === undefined ? {} : { overrideExpirationTime: override.expirationTime }),
       ...(armed ? { since } : {}),
+      ...(this.#proofAtMs === undefined ? {} : { proofAgeMs: this.#ageMs(this.#proofAtMs) }),
+      ...(error === undefined ? {} : { error }),
+    };
+  }
+
+  #deviceStatus() {
+    const { identity, nowayout } = this.#watchdog.facts();
+    const { timeoutSeconds, isHeld, petAtMs } = this.#watchdog;
+    return {
+      device: this.#parts.config.device,
+      askedSeconds: this.#parts.config.timeoutSeconds,
+      held: isHeld,
       ...(identity === undefined ? {} : { identity }),
       // Omit the timeout while disarming, so that the agent stops relying on a watchdog that may close at any moment.
       ...(timeoutSeconds === undefined || this.#command === "disarm" ? {} : { timeoutSeconds }),
       ...(nowayout === undefined ? {} : { nowayout }),
-      ...(this.#proofAtMs === undefined ? {} : { proofAgeMs: this.#ageMs(this.#proofAtMs) }),
       ...(petAtMs === undefined ? {} : { petAgeMs: this.#ageMs(petAtMs) }),
-      ...(error === undefined ? {} : { error }),
     };
   }
 

@@ -29,6 +29,19 @@ const ONE_LINE = /^[^\p{Cc}\u2028\u2029]*$/u;
  * @throws QuorateError InvalidDevice, which names the parameter but never its value
  */
 export function deviceParameters(node: string, device: FenceDevice, secret: Secret | undefined): DeviceParameters {
+  const values = ownParameters(node, device);
+  // Also redact credentials that are set in the ClusterNode's device parameters instead of the Secret.
+  const secrets = [...values].flatMap(([name, value]) =>
+    CREDENTIAL.test(name) && !/^(username|login)$/.test(name) ? value : [],
+  );
+  for (const [name, value] of credentialsIn(secret, node, device)) {
+    values.set(name, value);
+    secrets.push(value);
+  }
+  return { values, secrets: secrets.filter((value) => value !== "") };
+}
+
+function ownParameters(node: string, device: FenceDevice): Map<string, string> {
   const values = new Map(Object.entries(device.parameters ?? {}));
   for (const [name, value] of values)
     if (!NAME.test(name) || FORBIDDEN.test(name) || !ONE_LINE.test(value))
@@ -43,11 +56,12 @@ export function deviceParameters(node: string, device: FenceDevice, secret: Secr
       "InvalidDevice",
       `fence device ${device.name} of ${node}: parameter delay is above ${MAX_DELAY_SECONDS} s; remove it, because hosts never fence each other at the same time`,
     );
-  // Also redact credentials that are set in the ClusterNode's device parameters instead of the Secret.
-  const secrets = [...values].flatMap(([name, value]) =>
-    CREDENTIAL.test(name) && !/^(username|login)$/.test(name) ? value : [],
-  );
-  // In the fence device's Secret, a key `<node>.<device>.<parameter>` overrides `<device>.<parameter>`.
+  return values;
+}
+
+/** The device's credentials. A key `<node>.<device>.<parameter>` comes later, and overrides `<device>.<parameter>`. */
+function credentialsIn(secret: Secret | undefined, node: string, device: FenceDevice): [string, string][] {
+  const credentials: [string, string][] = [];
   for (const prefix of [`${device.name}.`, `${node}.${device.name}.`])
     for (const [key, data] of Object.entries(secret?.data ?? {})) {
       const name = key.startsWith(prefix) ? key.slice(prefix.length) : "";
@@ -61,10 +75,9 @@ export function deviceParameters(node: string, device: FenceDevice, secret: Secr
           "InvalidDevice",
           `Secret ${FENCE_DEVICES_SECRET}: ${key} is no credential of one line; only names and passwords belong there, everything else into spec.fencing.devices`,
         );
-      values.set(name, value);
-      secrets.push(value);
+      credentials.push([name, value]);
     }
-  return { values, secrets: secrets.filter((value) => value !== "") };
+  return credentials;
 }
 
 /** Formats a fence agent's stdin. Fence agents strip outer spaces and quotes, so values that have them are quoted. */

@@ -12,6 +12,7 @@ import {
 } from "../../../crds/index.ts";
 import { Memo, onceForEach } from "../../../lib/memo.ts";
 import { named } from "../../../lib/named.ts";
+import { withoutUndefined } from "../../../lib/without-undefined.ts";
 import type { BootGuest, LrmGuestView, LrmState } from "./step/index.ts";
 
 /** Whether a guest runs on this host, as last reported by systemd and the drivers. */
@@ -79,38 +80,35 @@ export function guestsHere(
   const isHere = ({ status }: AnyResource) => status?.nodeName === node || status?.targetNodeName === node;
   for (const resource of resourcesHere.get(resources, [node], () => resources.filter(isHere))) {
     const name = resource.metadata.name;
-    const status = resource.status;
-    if (
-      status?.state === undefined ||
-      status.nodeName === undefined ||
-      status.command === undefined ||
-      !isDecided(status.state)
-    )
-      continue;
-    const { uid, targetNodeName: target, timeoutSeconds, data } = status.command;
-    const lock = manualLock(objects.get(name));
-    guests[name] = {
-      state: status.state,
-      node: status.nodeName,
-      ...(status.targetNodeName === undefined ? {} : { target: status.targetNodeName }),
-      command: {
-        uid,
-        ...(target === undefined ? {} : { target }),
-        ...(data === undefined ? {} : { data }),
-        ...(timeoutSeconds === undefined ? {} : { stopTimeoutSeconds: timeoutSeconds }),
-      },
-      ...lifecycleOf(resource),
-      maxRestarts: resource.spec.maxRestarts,
-      ...(resource.spec.recoveryPriority === 0 ? {} : { priority: resource.spec.recoveryPriority }),
-      owner: objects.get(name)?.status?.nodeName ?? "",
-      running: running(name),
-      ...lastRun(name),
-      canMoveLive: objects.get(name)?.spec.machine !== undefined,
-      ...(lock === undefined ? {} : { lock }),
-    };
+    const given = commandedGuest(resource, objects.get(name));
+    if (given) guests[name] = { ...given, running: running(name), ...lastRun(name) };
   }
   const strays = unitsHere.filter((name) => places.has(name) && named(guests, name) === undefined);
   return { guests, strays, undecided: strays.filter((name) => [undefined, node].includes(places.get(name))) };
+}
+
+/** What the objects say about a guest. Undefined until the CRM has given it a command. */
+function commandedGuest(resource: AnyResource, guest: Guest | undefined): Omit<LrmGuestView, "running"> | undefined {
+  const { spec, status } = resource;
+  const { state, nodeName, targetNodeName, command } = status ?? {};
+  if (state === undefined || nodeName === undefined || command === undefined || !isDecided(state)) return undefined;
+  return withoutUndefined({
+    state,
+    node: nodeName,
+    target: targetNodeName,
+    command: withoutUndefined({
+      uid: command.uid,
+      target: command.targetNodeName,
+      data: command.data,
+      stopTimeoutSeconds: command.timeoutSeconds,
+    }),
+    ...lifecycleOf(resource),
+    maxRestarts: spec.maxRestarts,
+    priority: spec.recoveryPriority === 0 ? undefined : spec.recoveryPriority,
+    owner: guest?.status?.nodeName ?? "",
+    canMoveLive: guest?.spec.machine !== undefined,
+    lock: manualLock(guest),
+  });
 }
 
 function lifecycleOf(resource: AnyResource): Pick<LrmGuestView, "withoutHa" | "isSettled"> {

@@ -79,6 +79,9 @@ export interface LeaseObservation {
   readonly readAt?: number;
 }
 
+type Call = { clock: Clock; signal?: AbortSignal };
+type LeaseChange = (lease: Lease | undefined, call: Call) => Promise<Lease | undefined>;
+
 /**
  * The agent's side of the node's Lease, which is a heartbeat and, while held, a lock. A heartbeat never changes the
  * holder. Writes are serialized, and each is a compare-and-swap.
@@ -161,17 +164,21 @@ export class NodeLease {
       }
       const name = leaseHolder(lease);
       if (name === CRM_HOLDER || (beat.onlyIfFree === true && name !== "")) return lease;
-      if (name !== "" && !this.#isThisHost(name)) {
-        throw new QuorateError(
-          "LeaseHeldByStranger",
-          `Lease "${this.#key.name}" is held by "${name}", which is not this host: two hosts must not have one name; stop the agent on one of them`,
-        );
-      }
+      this.#refuseStranger(name);
       // The Lease's `vacated` annotation lets the CRM fail over guests that this host stopped when it shut down. Keep
       // it until the rebooted host has quorum, so that they can still fail over if this agent dies.
       const stays = beat.onlyIfFree === true ? parseVacated(lease.metadata.annotations) : undefined;
       return renewLease(this.#options.client, lease, { annotations: this.#annotationsFor(beat, stays) }, call);
     }, signal);
+  }
+
+  #refuseStranger(name: string): void {
+    if (name !== "" && !this.#isThisHost(name)) {
+      throw new QuorateError(
+        "LeaseHeldByStranger",
+        `Lease "${this.#key.name}" is held by "${name}", which is not this host: two hosts must not have one name; stop the agent on one of them`,
+      );
+    }
   }
 
   /**
@@ -356,33 +363,32 @@ export class NodeLease {
     return holder.startsWith(`${this.#options.node}/`);
   }
 
-  async #write(
-    change: (lease: Lease | undefined, call: { clock: Clock; signal?: AbortSignal }) => Promise<Lease | undefined>,
-    signal?: AbortSignal,
-  ): Promise<void> {
-    const call = { clock: this.#options.clock, ...(signal === undefined ? {} : { signal }) };
-    await this.#exclusive(async () => {
-      await this.#readPast();
-      // Retry conflicts: the CRM, or a write whose response was lost, may have changed the Lease.
-      for (let attempt = 1; ; attempt += 1) {
-        const sentAt = this.#options.clock.elapsedMs();
-        try {
-          if (this.#lease === undefined || leaseHolder(this.#lease) === CRM_HOLDER) await this.#get(signal);
-          const before = this.#lease;
-          const after = await change(before, call);
-          if (after === before || after === undefined) return;
-          const kept = this.#wrote(before, after);
-          this.#saw(after, sentAt);
-          this.#renewedAt = sentAt;
-          await kept;
-          return;
-        } catch (error) {
-          const outdated = error instanceof ConflictError || classify(error).reason === "NotFound";
-          if (!outdated || attempt === 3) throw error;
-          await this.#get(signal);
-        }
+  async #write(change: LeaseChange, signal?: AbortSignal): Promise<void> {
+    await this.#exclusive(() => this.#writeWithRetries(change, signal));
+  }
+
+  async #writeWithRetries(change: LeaseChange, signal?: AbortSignal): Promise<void> {
+    const call = { clock: this.#options.clock, ...(signal && { signal }) };
+    await this.#readPast();
+    // Retry conflicts: the CRM, or a write whose response was lost, may have changed the Lease.
+    for (let attempt = 1; ; attempt += 1) {
+      const sentAt = this.#options.clock.elapsedMs();
+      try {
+        if (this.#lease === undefined || leaseHolder(this.#lease) === CRM_HOLDER) await this.#get(signal);
+        const before = this.#lease;
+        const after = await change(before, call);
+        if (after === before || after === undefined) return;
+        const kept = this.#wrote(before, after);
+        this.#saw(after, sentAt);
+        this.#renewedAt = sentAt;
+        await kept;
+        return;
+      } catch (error) {
+        const outdated = error instanceof ConflictError || classify(error).reason === "NotFound";
+        if (!outdated || attempt === 3) throw error;
+        await this.#get(signal);
       }
-    });
+    }
   }
 
   async #exclusive(work: () => Promise<void>): Promise<void> {

@@ -3,6 +3,7 @@ import type { Clock } from "../../../lib/clock.ts";
 import { classify } from "../../../lib/errors.ts";
 import { ConflictError } from "../../../lib/kube/index.ts";
 import type { Logger } from "../../../lib/log.ts";
+import { withoutUndefined } from "../../../lib/without-undefined.ts";
 import { StartRefused } from "../../guests/drivers/index.ts";
 import type { GuestOperations } from "./operations.ts";
 import type { LrmWork, Outcome } from "./step/index.ts";
@@ -12,6 +13,16 @@ const TRY_FOR_MS = 30_000;
 const RETRY_MS = 500;
 /** The reasons why a mirrored guest may not run at this site yet. Its refused start is retried with backoff. */
 const HOLDS: ReadonlySet<string> = new Set(["WaitsForPeer", "MirrorMissing", "StaleEpoch"]);
+
+type Task =
+  | { action: "start"; data?: ChosenData | undefined }
+  | { action: "stop"; timeoutSeconds?: number; handsOver?: true }
+  | { action: "move"; target: string; mode: "live" | "restart" };
+
+interface Ending extends Pick<LrmWork, "isRoutine" | "isHeld"> {
+  readonly outcome: Outcome;
+  readonly message?: string | undefined;
+}
 
 /** The running and finished operations on this host's guests, at most one per guest. */
 export class WorkTable {
@@ -44,14 +55,7 @@ export class WorkTable {
     return [...this.#entries.values()].filter(({ action, outcome }) => action === "start" && !outcome).length;
   }
 
-  begin(
-    guest: string,
-    uid: string,
-    task:
-      | { action: "start"; data?: ChosenData | undefined }
-      | { action: "stop"; timeoutSeconds?: number; handsOver?: true }
-      | { action: "move"; target: string; mode: "live" | "restart" },
-  ): void {
+  begin(guest: string, uid: string, task: Task): void {
     const current = this.#entries.get(guest);
     if (current !== undefined && current.outcome === undefined) return;
     this.#entries.set(guest, { uid, ...shown(task) });
@@ -77,16 +81,11 @@ export class WorkTable {
     this.#abort.abort(new Error("the agent stops"));
   }
 
-  async #run(guest: string, uid: string, task: Parameters<WorkTable["begin"]>[2]): Promise<void> {
-    const end = (outcome: Outcome, message?: string, more: Pick<LrmWork, "isRoutine" | "isHeld"> = {}) => {
+  async #run(guest: string, uid: string, task: Task): Promise<void> {
+    const end = (ending: Ending) => {
+      const { outcome, message } = ending;
       this.#moves.delete(guest);
-      this.#entries.set(guest, {
-        uid,
-        ...shown(task),
-        outcome,
-        ...(message === undefined ? {} : { message }),
-        ...more,
-      });
+      this.#entries.set(guest, { uid, ...shown(task), ...withoutUndefined(ending) });
       this.#log.info({ guest, uid, action: task.action, outcome, message }, `${task.action} ended`);
       this.#onChange(task.action === "start" && outcome === "Ok");
     };
@@ -97,23 +96,13 @@ export class WorkTable {
     for (;;) {
       try {
         if (task.action === "move")
-          return end("Ok", await this.#operations.move(guest, task.target, task.mode, signal));
+          return end({ outcome: "Ok", message: await this.#operations.move(guest, task.target, task.mode, signal) });
         await this.#once(guest, uid, task, signal);
-        return end("Ok");
+        return end({ outcome: "Ok" });
       } catch (error) {
+        const ending = endingOf(error, task, !signal.aborted && this.#clock.elapsedMs() < giveUpAt);
+        if (ending) return end(ending);
         const failure = classify(error);
-        // Report a refused migration as failed. The LRM repeats only refused starts, so the CRM would wait forever.
-        if (error instanceof StartRefused && task.action === "move") return end("Failed", resultMessage(failure));
-        if (error instanceof StartRefused)
-          return end("TryAgain", resultMessage(failure), {
-            ...(isRoutine(error) && { isRoutine: true }),
-            ...(HOLDS.has(error.reason) && { isHeld: true }),
-          });
-        if (failure.reason === "WrongData") return end("WrongData", failure.message.slice(0, 1000));
-        // Retry `BridgeMissing` too: after a boot, the host's network may come up later than the agent.
-        const mayPass = failure.class === "transient" || failure.reason === "BridgeMissing";
-        const passes = mayPass && this.#clock.elapsedMs() < giveUpAt;
-        if (!passes || signal.aborted) return end("Failed", resultMessage(failure));
         this.#log.info({ guest, uid, reason: failure.reason }, `${task.action} is tried again: ${failure.message}`);
         this.#entries.set(guest, { uid, ...shown(task), awaitsRetry: true });
         if (task.action === "move") this.#onChange(false);
@@ -123,12 +112,7 @@ export class WorkTable {
     }
   }
 
-  async #once(
-    guest: string,
-    uid: string,
-    task: Exclude<Parameters<WorkTable["begin"]>[2], { action: "move" }>,
-    signal: AbortSignal,
-  ): Promise<void> {
+  async #once(guest: string, uid: string, task: Exclude<Task, { action: "move" }>, signal: AbortSignal): Promise<void> {
     if (task.action === "start") return this.#operations.start(guest, uid, signal, task.data);
     if (task.handsOver === true) return this.#operations.handOver(guest, signal);
     const how = task.timeoutSeconds === undefined ? {} : { timeoutSeconds: task.timeoutSeconds };
@@ -136,7 +120,27 @@ export class WorkTable {
   }
 }
 
-function shown(task: Parameters<WorkTable["begin"]>[2]): Pick<LrmWork, "action" | "mode" | "target"> {
+/** The result of an operation that has thrown. Undefined if it is to be tried again. */
+function endingOf(error: unknown, { action }: Task, mayRetry: boolean): Ending | undefined {
+  const failure = classify(error);
+  const message = resultMessage(failure);
+  if (error instanceof StartRefused) {
+    // Report a refused migration as failed. The LRM repeats only refused starts, so the CRM would wait forever.
+    if (action === "move") return { outcome: "Failed", message };
+    return {
+      outcome: "TryAgain",
+      message,
+      ...(isRoutine(error) && { isRoutine: true }),
+      ...(HOLDS.has(error.reason) && { isHeld: true }),
+    };
+  }
+  if (failure.reason === "WrongData") return { outcome: "WrongData", message: failure.message.slice(0, 1000) };
+  // Retry `BridgeMissing` too: after a boot, the host's network may come up later than the agent.
+  const mayPass = failure.class === "transient" || failure.reason === "BridgeMissing";
+  return mayPass && mayRetry ? undefined : { outcome: "Failed", message };
+}
+
+function shown(task: Task): Pick<LrmWork, "action" | "mode" | "target"> {
   return task.action === "move" ? task : { action: task.action };
 }
 

@@ -223,7 +223,7 @@ async function start(
       const status = await client(host).status();
       settles = release === version && status.settling === true;
       if (release === version && (!isArmed || (status.armed && status.petAgeMs !== undefined))) return;
-      last = `release ${release}, ${status.armed ? "armed" : "not armed"}${status.error === undefined ? "" : `, ${status.error}`}`;
+      last = describeKeeper(release, status);
     } catch (error) {
       settles = false;
       last = classify(error).message;
@@ -232,6 +232,10 @@ async function start(
   }
   const waitedMs = Math.round(clock.elapsedMs() - from);
   throw new QuorateError("KeeperNotStarted", `not seen at work within ${waitedMs} ms: ${last}`);
+}
+
+function describeKeeper(release: string, { armed, error }: KeeperStatus): string {
+  return `release ${release}, ${armed ? "armed" : "not armed"}${error === undefined ? "" : `, ${error}`}`;
 }
 
 async function rollBack(

@@ -40,10 +40,7 @@ function planCommands(isChosen: (guest: LrmGuestView) => boolean, world: World):
   let moves = running.filter((work) => work.action === "move" && !work.awaitsShutdown).length;
   moves += world.effects.filter(({ type }) => type === "move").length;
   const begun = [...world.state.begun];
-  for (const id of inOrder(view.guests)) {
-    const guest = named(view.guests, id);
-    const isBusy = named(view.work, id) !== undefined || begun.includes(id);
-    if (!guest || guest.node !== view.node || isBusy || !isChosen(guest)) continue;
+  for (const [id, guest] of availableGuests(world).filter(([, guest]) => isChosen(guest))) {
     const change = planCommand({ id, guest, mayMove: moves < parameters.maxMoves }, world);
     const type = change?.effects?.[0]?.type;
     const backsOff = type === "start" && world.now < (named(world.state.held ?? {}, id)?.until ?? -Infinity);
@@ -55,6 +52,15 @@ function planCommands(isChosen: (guest: LrmGuestView) => boolean, world: World):
     if (type === "move") moves += 1;
   }
   return [...changes, { state: { begun } }];
+}
+
+/** This node's guests that have no operation yet, in the order of their turns. */
+function availableGuests({ view, state }: World): (readonly [string, LrmGuestView])[] {
+  return inOrder(view.guests).flatMap((id) => {
+    const guest = named(view.guests, id);
+    const isBusy = named(view.work, id) !== undefined || state.begun.includes(id);
+    return guest?.node === view.node && !isBusy ? [[id, guest] as const] : [];
+  });
 }
 
 /** How long an isolated host delays all failovers to finish the move of a stopped guest. */
@@ -121,37 +127,47 @@ const COMMANDS: Readonly<Partial<Record<DecidedState, Command>>> = {
 
 function planCommand(asked: Case, world: World): Change | undefined {
   const { id, guest } = asked;
-  const { state, command, owner, lock, running } = guest;
-  const { withoutHa } = guest;
+  const { state, command, owner, running, withoutHa = "Always" } = guest;
   const isAtRest = state === "Started" || state === "Stopped";
   if (isAtRest && running === false && startsWithHost(id, world)) return start(asked);
-  // A host's shutdown stops each guest once. Repeated stops that fail would never let it end.
-  if (state === "Stopped" && endsGuests(world)) return undefined;
-  if (state === "Stopped") return running === true && (withoutHa ?? "Halted") === "Halted" ? stop(asked) : undefined;
-  const isKeptRunning = (withoutHa ?? "Always") === "Always";
-  if (guest.isSettled && !(isKeptRunning && state === "Started")) return undefined;
+  if (state === "Stopped") return keepStopped(asked, world);
+  const isKeptRunning = state === "Started" && withoutHa === "Always";
+  if (guest.isSettled && !isKeptRunning) return undefined;
   const done = named(world.state.done, id);
   const ended = done?.uid === command.uid ? done.outcome : undefined;
-  if (state === "Error") return ended === "TryAgain" ? undefined : reportError(asked);
-  const carryOut = COMMANDS[state];
-  const keepsTrue = isKeptRunning && state === "Started" && ended === "Ok";
-  if (carryOut === undefined || (ended !== undefined && !keepsTrue)) return undefined;
-  if (owner !== world.view.node) {
-    // The cache may show a command before the Guest's new `status.nodeName`, as after a live migration. Wait for it.
-    const mayBeBoundSoon = state === "Started" || state === "RequestStop" || running !== false;
-    if (mayBeBoundSoon) return undefined;
-    const events = [lrmEvent("refused", id, { reason: "wrong-node" })];
-    return { events, ...answer(id, command.uid, "WrongNode", world, `the guest belongs to node ${owner}`) };
-  }
+  if (state === "Error") return reportError(asked, ended);
+  if (ended !== undefined && !(isKeptRunning && ended === "Ok")) return undefined;
+  return owner === world.view.node ? carryOut(asked, world, ended) : refuseUnbound(asked, world);
+}
+
+function carryOut(asked: Case, world: World, ended: Outcome | undefined): Change | undefined {
+  const { state, lock, running } = asked.guest;
   // Defer a CRM command while the guest is locked, as by a backup, unless it only asks a running guest to run.
   const isLocked = lock !== undefined && !(state === "Started" && running === true);
-  return isLocked ? undefined : carryOut(asked, world, ended);
+  return isLocked ? undefined : COMMANDS[state]?.(asked, world, ended);
+}
+
+/** Refuses the command for a guest that is bound to another node. */
+function refuseUnbound({ id, guest }: Case, world: World): Change | undefined {
+  const { state, command, owner, running } = guest;
+  // The cache may show a command before the Guest's new `status.nodeName`, as after a live migration. Wait for it.
+  const mayBeBoundSoon = state === "Started" || state === "RequestStop" || running !== false;
+  if (COMMANDS[state] === undefined || mayBeBoundSoon) return undefined;
+  const events = [lrmEvent("refused", id, { reason: "wrong-node" })];
+  return { events, ...answer(id, command.uid, "WrongNode", world, `the guest belongs to node ${owner}`) };
 }
 
 /** Emits an event for a guest in the state `Error`. Marks its command as ended, so the event is not repeated. */
-function reportError({ id, guest }: Case): Change {
+function reportError({ id, guest }: Case, ended: Outcome | undefined): Change | undefined {
+  if (ended === "TryAgain") return undefined;
   const { uid } = guest.command;
   return { events: [lrmEvent("notify.error-state", id, {})], ended: { guest: id, uid, outcome: "TryAgain" } };
+}
+
+function keepStopped(asked: Case, world: World): Change | undefined {
+  const { running, withoutHa = "Halted" } = asked.guest;
+  // A host's shutdown stops each guest once. Repeated stops that fail would never let it end.
+  return running === true && withoutHa === "Halted" && !endsGuests(world) ? stop(asked) : undefined;
 }
 
 function keepRunning(asked: Case, world: World, ended: Outcome | undefined): Change | undefined {

@@ -18,18 +18,26 @@ export function countCrashes(world: World): readonly Change[] {
   const crashCounts: Record<string, CrashCount> = {};
   for (const [id, guest] of Object.entries(view.guests)) {
     if (guest.state !== "Started" || guest.node !== view.node || isOnDemand(guest.withoutHa)) continue;
-    const { uid } = guest.command;
-    const known = named(state.crashCounts ?? {}, id);
-    const before = known?.uid === uid ? known : { uid, crashes: 0, isOpen: false };
-    const work = named(view.work, id);
-    const hasStarted = work === undefined ? guest.running === true : work.action === "start" && work.outcome === "Ok";
-    const hasEnded = before.isOpen && work === undefined && guest.running === false;
-    if (hasEnded && guest.failure !== undefined && mayAct(world)) {
-      crashCounts[id] = { uid, crashes: before.crashes + 1, isOpen: false };
-      changes.push(crashed(id, guest, before.crashes + 1, guest.failure, world));
-    } else crashCounts[id] = { uid, crashes: guest.isStable ? 0 : before.crashes, isOpen: before.isOpen || hasStarted };
+    const { count, crash } = followRun(id, guest, world);
+    crashCounts[id] = count;
+    if (crash) changes.push(crash);
   }
   return [...changes, { state: { crashCounts: Object.keys(crashCounts).length === 0 ? undefined : crashCounts } }];
+}
+
+/** The guest's crashes under its current command, and the reaction to a new one. */
+function followRun(id: string, guest: LrmGuestView, world: World): { count: CrashCount; crash?: Change } {
+  const { uid } = guest.command;
+  const known = named(world.state.crashCounts ?? {}, id);
+  const before = known?.uid === uid ? known : { uid, crashes: 0, isOpen: false };
+  const work = named(world.view.work, id);
+  const hasEnded = before.isOpen && work === undefined && guest.running === false;
+  if (hasEnded && guest.failure !== undefined && mayAct(world)) {
+    const crashes = before.crashes + 1;
+    return { count: { uid, crashes, isOpen: false }, crash: crashed(id, guest, crashes, guest.failure, world) };
+  }
+  const hasStarted = work === undefined ? guest.running === true : work.action === "start" && work.outcome === "Ok";
+  return { count: { uid, crashes: guest.isStable ? 0 : before.crashes, isOpen: before.isOpen || hasStarted } };
 }
 
 function crashed(id: string, guest: LrmGuestView, crashes: number, message: string, world: World): Change {

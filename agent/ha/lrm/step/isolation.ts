@@ -22,18 +22,26 @@ import {
 const ENDS_WITHIN: Milliseconds = 120_000;
 
 export function relinquishGuests(world: World): readonly Change[] {
-  const { view, state, now } = world;
+  const { view, state } = world;
   const { isolation } = state;
   if (view.quorate) return isolation === undefined ? [] : [{ state: { isolation: undefined } }];
   if (isolation !== undefined && view.lease.holder === "none")
     return [{ state: { isolation: undefined, epoch: undefined }, mode: "Idle" }];
-  if (!mayGiveUp(world)) {
-    // A move that ends during such a pause is forgotten before the next step.
-    const cancelled = [...new Set([...(isolation?.cancelled ?? []), ...abandonedRestarts(world)])];
-    return isolation === undefined || cancelled.length === 0
-      ? []
-      : [{ state: { isolation: { ...isolation, cancelled } } }];
-  }
+  return mayGiveUp(world) ? giveUp(world) : pauseGivingUp(world);
+}
+
+/** Remembers the moves that end during the pause, because their results are forgotten before the next step. */
+function pauseGivingUp(world: World): readonly Change[] {
+  const { isolation } = world.state;
+  if (isolation === undefined) return [];
+  const cancelled = [...new Set([...(isolation.cancelled ?? []), ...abandonedRestarts(world)])];
+  return cancelled.length === 0 ? [] : [{ state: { isolation: { ...isolation, cancelled } } }];
+}
+
+/** Stops the HA guests, and releases the Lease once none may run. */
+function giveUp(world: World): readonly Change[] {
+  const { view, state, now } = world;
+  const { isolation } = state;
   const { since, guests } = isolation ?? { since: now, guests: [] };
   const givenUpEvents =
     isolation === undefined ? [lrmEvent("isolation.given-up", undefined, { guests: mayRun(world).length })] : [];

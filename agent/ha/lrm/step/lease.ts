@@ -10,12 +10,7 @@ import { activeGuests, guardedWorkRuns, holdsLease, mayRun, type World } from ".
 export function holdLease(world: World): readonly Change[] {
   const { view, state } = world;
   const { holder, epoch, lost, wentBack } = view.lease;
-  if (lost === true) {
-    if (mayRun(world).length > 0)
-      return [forgetEpoch(world), ...expire("this boot has lost its lease while guests ran here", world)];
-    // An etcd restore can return the Lease to a fenced host, and the CRM would then place guests there.
-    return [forgetEpoch(world), ...(view.lease.namesHost === true ? giveBack(world) : [])];
-  }
+  if (lost === true) return stayFenced(world);
   // After an etcd restore, the Lease's holder is outdated. Treat the Lease as not held, but leave guests running.
   if (wentBack === true) return [forgetEpoch(world), ...(mustGiveBack(world) ? giveBack(world) : [])];
   if (mustGiveBack(world)) return giveBack(world);
@@ -27,6 +22,14 @@ export function holdLease(world: World): readonly Change[] {
   const isNew = holder === "missing" || (state.epoch !== undefined && epoch > state.epoch);
   if (isNew && view.storeReadable) return [forgetEpoch(world), ...acquire(world)];
   return state.epoch === undefined ? acquire(world) : keep(world);
+}
+
+/** A host that was fenced in this boot holds no Lease until it has rebooted. */
+function stayFenced(world: World): readonly Change[] {
+  if (mayRun(world).length > 0)
+    return [forgetEpoch(world), ...expire("this boot has lost its lease while guests ran here", world)];
+  // An etcd restore can return the Lease to a fenced host, and the CRM would then place guests there.
+  return [forgetEpoch(world), ...(world.view.lease.namesHost === true ? giveBack(world) : [])];
 }
 
 /** Whether this node's Lease was taken, as by a fence, while the agent held it or HA guests may be running here. */

@@ -71,9 +71,14 @@ const EXIT: Change = {
 
 /** Advances a shutdown: waits for the CRM, stops guests where required, and finally lets the agent exit. */
 export function shutDown(world: World): readonly Change[] {
-  const { shutdownPlan: plan, epoch, mode } = world.state;
+  const { shutdownPlan: plan } = world.state;
   if (plan === undefined) return [];
-  if (hostGoesDown(world)) return endHost(plan, world);
+  return hostGoesDown(world) ? endHost(plan, world) : endAgent(plan, world);
+}
+
+/** Advances the agent's exit on a host that stays up. */
+function endAgent(plan: ShutdownPlan, world: World): readonly Change[] {
+  const { epoch, mode } = world.state;
   if (epoch === undefined) return mode === "Idle" && !workRuns(world) ? [EXIT] : [];
   if (!holdsLease(world) || !world.view.quorate) {
     const guests = runningHere(world.view).length;
@@ -121,13 +126,12 @@ function endHost(plan: ShutdownPlan, world: World): readonly Change[] {
   // A guest whose move or start has just ended is stopped in the next step.
   const pending = [...waiting, ...Object.keys(view.work).filter((id) => named(view.work, id)?.action !== "stop")];
   const isStopping = stopping.length > 0 || workRuns(world) || runningHere(view, pending).length > 0;
-  const keepsLease = clusterGoesDown(world) || (plan === "freeze" && (state.shutdownGivenUp === true || waitsFor > 0));
   return [
     ...contactChanges,
     ...givenUp,
     ...forced,
     ...stopping,
-    ...(isStopping ? [] : exitWithHost(keepsLease, world)),
+    ...(isStopping ? [] : exitWithHost(mustKeepLease(plan, world), world)),
   ];
 }
 
@@ -148,10 +152,15 @@ function leavingWithoutHa({ view }: World): number {
 }
 
 /**
- * Ends a host shutdown. If all HA guests have stopped, disarms the watchdog and releases the Lease.
- * @param keepsLease set if the guests are to wait for this host's return, but the CRM has not paused their HA yet.
- * Releasing the Lease would then trigger their failover.
+ * Whether the guests are to wait for this host's return, but the CRM has not paused their HA yet. Releasing the Lease
+ * would then trigger their failover.
  */
+function mustKeepLease(plan: ShutdownPlan, world: World): boolean {
+  if (clusterGoesDown(world)) return true;
+  return plan === "freeze" && (world.state.shutdownGivenUp === true || waitedFor(plan, world) > 0);
+}
+
+/** Ends a host shutdown. If all HA guests have stopped, disarms the watchdog and releases the Lease. */
 function exitWithHost(keepsLease: boolean, world: World): readonly Change[] {
   const { view, state, before, now } = world;
   const guests = mayRun(world).length;
