@@ -71,19 +71,35 @@ export function dataOf(
     ...(ranOn !== undefined && ranOn !== nodeName && { ranOn }),
     ...(synchronous?.targetNodeName !== undefined && { syncTarget: synchronous.targetNodeName }),
   };
-  const { metadata, spec, status } = resource;
-  const node = ranOn ?? status?.nodeName ?? nodeName ?? "";
   if (hasConsent(resource, guest, sources.inventories)) return known;
+  const node = ranOn ?? resource.status?.nodeName ?? nodeName ?? "";
+  return { ...known, ...limitsOf({ resource, guest, jobs, mirror }, { found, node, wroteUntil }, sources) };
+}
+
+interface GuestObjects {
+  readonly resource: HAResource;
+  readonly guest: Guest;
+  readonly jobs: readonly ReplicationJob[];
+  readonly mirror: GuestMirror | undefined;
+}
+
+/** Which copies a failover may use without consent. `node` is where the guest last ran. */
+function limitsOf(
+  { resource, guest, jobs, mirror }: GuestObjects,
+  { found, node, wroteUntil }: { found: LocatedData; node: string; wroteUntil: number | undefined },
+  sources: DataPlaces,
+): Data {
+  const { metadata, spec } = resource;
   const leftBehind = volumesLeftBehind.get(guest, [sources.cluster], () =>
     volumeLeftBehind(guest, requiredVolumes(sources.cluster, guest)),
   );
-  if (leftBehind !== undefined) return { ...known, leftBehind, oldestData: Infinity };
+  if (leftBehind !== undefined) return { leftBehind, oldestData: Infinity };
   const end = Math.min(sources.ranUntil(node, metadata.name), wroteUntil ?? Infinity);
   const maxAge = maxDataAgeOf(resource, jobs);
   const byAge = maxAge === undefined ? undefined : end - maxAge * 1000;
   // A job can be deleted or edited after its source has failed. Sources of 0.2.0 do not write the status field.
   if (guest.status?.pausesWithoutTarget || pausesWithoutTarget(guest, jobs, sources.cluster))
-    return { ...known, ...limitByPause(guest, found, sources, byAge), isLimitedByPause: true };
+    return { ...limitByPause(guest, found, sources, byAge), isLimitedByPause: true };
   const byHidden = limitByHiddenData(guest, found, { ...sources, jobs });
   const data = byHidden?.data ?? found;
   const cause = consentCauseOf(resource, guest, found[node], sources.runEnd(node, metadata.name), node);
@@ -94,7 +110,7 @@ export function dataOf(
         ? limitByJobs(data, jobs, end, maxAge)
         : { data, oldestData: Infinity, consentCause: cause };
   const isHiddenStricter = byHidden !== undefined && byHidden.oldestData >= limit.oldestData;
-  return { ...known, ...limit, ...(isHiddenStricter && byHidden), data: limit.data };
+  return { ...limit, ...(isHiddenStricter && byHidden), data: limit.data };
 }
 
 /**

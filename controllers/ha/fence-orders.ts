@@ -23,6 +23,7 @@ import {
   type HaEvent,
   haEvent,
   type Milliseconds,
+  type NodeView,
   nextFenceOrder,
 } from "./step/index.ts";
 
@@ -115,16 +116,10 @@ export class FenceOrders {
     if (lease?.spec?.renewTime === undefined) return undefined;
     const boot = leaseTerm(lease);
     const renewTime = isThere ? undefined : lease.spec.renewTime;
-    const written = node.status?.fence?.order;
-    const isWritten = written?.boot === boot && written.renewTime === renewTime;
+    const stored = node.status?.fence?.order;
+    const written = stored?.boot === boot && stored.renewTime === renewTime ? stored : undefined;
     const before = this.#given.get(name);
-    // Check whether the previous leader has already powered this host off. A needless second power-off could hit the
-    // host while a user is booting it.
-    const isDone = isWritten && answerTo(written, objects.nodes)?.outcome === "Off";
-    const isEnough = isThere
-      ? isDone || (isWritten && written.failures > 0)
-      : isDone && named(view.nodes, name)?.guestsWait === true;
-    if (before === undefined && isEnough) return written;
+    if (before === undefined && written && needsNoRepeat(written, objects, named(view.nodes, name))) return written;
     const agents = agentsBeside(name, view);
     const need = {
       boot,
@@ -133,7 +128,7 @@ export class FenceOrders {
       devices: node.spec.fencing.devices ?? [],
       agents,
       preferred: checkerOf(name, objects.nodes, agents),
-      ...(isWritten ? { failures: written.failures } : {}),
+      ...(written && { failures: written.failures }),
     };
     const outcome = before && answerTo(before.order, objects.nodes)?.outcome;
     const given = nextFenceOrder(before, outcome, need, `${this.#begun}.${this.#count + 1}`, now);
@@ -141,6 +136,15 @@ export class FenceOrders {
     if (given !== undefined) this.#given.set(name, given);
     return given?.order;
   }
+}
+
+/**
+ * Whether the previous leader's order is final. A needless second power-off could hit the host while a user is booting
+ * it. A user's order, which has no `renewTime`, is not repeated after a failure either.
+ */
+function needsNoRepeat(order: FenceOrder, { nodes }: ClusterObjects, node: NodeView | undefined): boolean {
+  const isDone = answerTo(order, nodes)?.outcome === "Off";
+  return order.renewTime === undefined ? isDone || order.failures > 0 : isDone && node?.guestsWait === true;
 }
 
 export interface Followed {

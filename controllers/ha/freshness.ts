@@ -21,7 +21,7 @@ const copiesIn = onceForEach((data: LocatedData) =>
  * @returns undefined for a guest without local disks
  */
 export function freshness(
-  { metadata: { name, namespace }, spec }: HAResource,
+  resource: HAResource,
   { state, node: bound, forwarding }: GuestRecord,
   limits: Data,
   isOnline: (node: string) => boolean,
@@ -46,19 +46,8 @@ export function freshness(
     return finding("False", isLost ? "ConsentNeeded" : "NoCopy", message);
   }
   const [newest] = copies;
-  const explain = `kubectl quorate why ${name} -n ${namespace}`;
-  if (newest === undefined) {
-    const waits = isLost ? `it waits for ${node}` : `if ${node} is lost, it waits until ${node} is back`;
-    const why =
-      unreplicatedVolume(data, isOther) ||
-      (limits.hidingVolume
-        ? `. Its newest copy lacks volume "${limits.hidingVolume}"; to use it, undo the last change of that volume`
-        : "");
-    const copy = unusableCopies(data, node, explain);
-    const message = `no other node that may take it now has a copy of its data: ${waits}${why}${copy}`;
-    return finding("False", "NoCopy", message);
-  }
-  const [where, time] = newest;
+  const subject = { resource, limits, node, isLost };
+  if (newest === undefined) return withoutCopy(subject, data, isOther);
   const usable = copies.filter(([, each]) => each >= oldestData);
   const current = usable.filter(([other, each]) => isLost || each === Infinity || updated.includes(other));
   const names = (subset: typeof copies) =>
@@ -68,23 +57,59 @@ export function freshness(
       .join(", ");
   if (current.length > 0)
     return finding("True", "Copied", `${names(current)} ${current.length === 1 ? "has" : "have"} a current copy`);
-  const [outdated, targets] = [names(usable), updated.filter((other) => other !== node)];
+  const outdated = names(usable);
   if (outdated !== "") {
-    const message = `no job updates the copy on ${outdated}, so a failover loses more the later it comes; ${remedyForJobs(targets, explain)}`;
+    const message = `no job updates the copy on ${outdated}, so a failover loses more the later it comes; ${remedyForJobs(subject, updated)}`;
     return finding("False", "NotReplicated", message);
   }
   const isUpdated = copies.some(([other]) => updated.includes(other));
-  const old = `the newest copy, on ${where}, ${describeAge(time)} ${exceededLimit(spec, limits, node, isUpdated)}`;
+  return withOldCopy(subject, newest, isUpdated, updated);
+}
+
+interface Subject {
+  readonly resource: HAResource;
+  readonly limits: Data;
+  /** The node whose loss the condition is about. */
+  readonly node: string;
+  readonly isLost: boolean;
+}
+
+function withoutCopy(
+  { resource, limits, node, isLost }: Subject,
+  data: LocatedData,
+  isOther: (node: string) => boolean,
+): Finding {
+  const waits = isLost ? `it waits for ${node}` : `if ${node} is lost, it waits until ${node} is back`;
+  const why =
+    unreplicatedVolume(data, isOther) ||
+    (limits.hidingVolume
+      ? `. Its newest copy lacks volume "${limits.hidingVolume}"; to use it, undo the last change of that volume`
+      : "");
+  const copy = unusableCopies(data, node, whyCommand(resource));
+  const message = `no other node that may take it now has a copy of its data: ${waits}${why}${copy}`;
+  return finding("False", "NoCopy", message);
+}
+
+/** The condition if even the newest copy exceeds the limit. */
+function withOldCopy(
+  subject: Subject,
+  [where, time]: readonly [node: string, time: number, rank: number],
+  isUpdated: boolean,
+  updated: readonly string[],
+): Finding {
+  const { resource, limits, node, isLost } = subject;
+  const { name, namespace } = resource.metadata;
+  const old = `the newest copy, on ${where}, ${describeAge(time)} ${exceededLimit(resource.spec, limits, node, isUpdated)}`;
   const consent = `for your consent to lose what it wrote since: kubectl quorate consent ${name} -n ${namespace}`;
-  if (isLost || (limits.consentCause === "HostIsUp" && data[node]?.is === "StorageFailed"))
+  if (isLost || (limits.consentCause === "HostIsUp" && limits.data?.[node]?.is === "StorageFailed"))
     return finding(
       "False",
       "ConsentNeeded",
       `${old}. It waits for ${node} and its disks, with which it loses nothing, or ${consent}`,
     );
   const waits = `${old}: if ${node} is lost, it waits for ${node}, or for your consent`;
-  if (isUpdated || isLimitedByPause || limits.hidingVolume) return finding("False", "TooOld", waits);
-  return finding("False", "NotReplicated", `${waits}; ${remedyForJobs(targets, explain)}`);
+  if (isUpdated || limits.isLimitedByPause || limits.hidingVolume) return finding("False", "TooOld", waits);
+  return finding("False", "NotReplicated", `${waits}; ${remedyForJobs(subject, updated)}`);
 }
 
 function describeAge(time: number): string {
@@ -97,9 +122,14 @@ function finding(status: Finding["status"], reason: string, message: string): Fi
   return { type: FRESH, status, reason, message };
 }
 
-function remedyForJobs(targets: readonly string[], explain: string): string {
+function whyCommand({ metadata: { name, namespace } }: HAResource): string {
+  return `kubectl quorate why ${name} -n ${namespace}`;
+}
+
+function remedyForJobs({ resource, node }: Subject, updated: readonly string[]): string {
+  const targets = updated.filter((other) => other !== node);
   if (targets.length === 0) return "create or resume a ReplicationJob";
-  return `the copy on ${targets.toSorted().join(", ")} is missing or cannot be used: see ${explain}`;
+  return `the copy on ${targets.toSorted().join(", ")} is missing or cannot be used: see ${whyCommand(resource)}`;
 }
 
 /** @param isUpdated whether an active job updates any of the copies */

@@ -1,4 +1,5 @@
 /** Derives a Migration's state, reason and message, including the remedy for a failure. Pure. */
+
 import {
   dataByNode,
   findCondition,
@@ -16,6 +17,7 @@ import {
 import { named } from "../../lib/named.ts";
 import { insistsOnLive } from "./live-moves.ts";
 import type { ClusterObjects } from "./objects.ts";
+import type { CommandResult } from "./step/index.ts";
 import { type CrmState, type GuestRecord, isDone, REFUSALS, type RefusedRequest } from "./step/index.ts";
 import { watchdogProblem } from "./view.ts";
 
@@ -183,14 +185,8 @@ function underWay(migration: Migration, record: GuestRecord | undefined, facts: 
       "NotUnderHA",
       `"${guest}" left HA while it moved; kubectl get guest ${guest} shows where it is and whether it runs`,
     );
-  const { node, state, command } = record;
-  if (command.request === uidOf(migration)) {
-    const lock = manualLockMessage(objects.guests.find(({ metadata }) => metadata.name === guest));
-    // A user's lock on the Guest delays a Migration only if it has not begun to transfer data.
-    return lock !== undefined && migration.status?.progress === undefined
-      ? runs("Moving", `"${guest}" waits on ${node}: ${lock}`)
-      : runs("Moving", `"${guest}" moves from ${node} to ${target}; to cancel, delete this Migration`);
-  }
+  const { node, command } = record;
+  if (command.request === uidOf(migration)) return moving(migration, node, objects);
   const latest = haStatusOf(guest, objects)?.result;
   const result = facts.failure === undefined ? latest : ({ outcome: "Failed", message: facts.failure } as const);
   const shutDown = `"${guest}" shut down or failed during the move`;
@@ -204,6 +200,26 @@ function underWay(migration: Migration, record: GuestRecord | undefined, facts: 
     return { state: "Succeeded", reason: "Arrived", message: `${shutDown}, and stays off on ${target}` };
   if (node === target)
     return record.withoutHa ? arrivedWithoutHa(migration, record, objects) : atTarget(migration, record);
+  return notArrived(migration, record, result, objects);
+}
+
+function moving(migration: Migration, node: string, objects: ClusterObjects): MigrationVerdict {
+  const { guestName: guest, targetNodeName: target } = migration.spec;
+  const lock = manualLockMessage(objects.guests.find(({ metadata }) => metadata.name === guest));
+  // A user's lock on the Guest delays a Migration only if it has not begun to transfer data.
+  return lock !== undefined && migration.status?.progress === undefined
+    ? runs("Moving", `"${guest}" waits on ${node}: ${lock}`)
+    : runs("Moving", `"${guest}" moves from ${node} to ${target}; to cancel, delete this Migration`);
+}
+
+/** Explains a move that has ended with the guest on another node than the target. */
+function notArrived(
+  migration: Migration,
+  { node, state }: GuestRecord,
+  result: Pick<CommandResult, "outcome" | "message"> | undefined,
+  objects: ClusterObjects,
+): MigrationVerdict {
+  const { guestName: guest, targetNodeName: target } = migration.spec;
   const isLost = state === "Fence" || state === "Recovery";
   const targetNode = isLost ? undefined : objects.nodes.find(({ metadata }) => metadata.name === target);
   const failure = result?.outcome === "Failed" ? result.message : watchdogProblem(targetNode).watchdogProblem;

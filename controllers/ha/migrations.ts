@@ -1,4 +1,5 @@
 /** Processes Migration objects, the moves that users request. A guest's Migrations run one at a time. */
+
 import {
   byAge,
   type Condition,
@@ -15,6 +16,7 @@ import { named } from "../../lib/named.ts";
 import { conditionsOf, ownStatusDiffers } from "../conditions.ts";
 import { type ForcedVerdict, type ForceFacts, forcedVerdict } from "./forced-move.ts";
 import { figuresOf, reportsIn } from "./live-moves.ts";
+import type { MigrationFacts } from "./migration-verdict.ts";
 import {
   awaitsStart,
   failed,
@@ -122,16 +124,8 @@ export class Migrations {
     const found = new Map<string, MigrationStatus>();
     for (const queue of this.#queues(objects, state))
       for (const migration of queue) {
-        const { guestName } = migration.spec;
-        const record = named(state.guests, guestName);
-        const node =
-          record?.node ?? objects.guests.find(({ metadata }) => metadata.name === guestName)?.status?.nodeName;
-        const failure = this.#failures.get(uidOf(migration));
-        const verdict =
-          forced.get(migration)?.recovers && (record?.state === "Recovery" || record?.withoutHa)
-            ? barred(migration)
-            : (forced.get(migration) ?? verdictOf(migration, queue[0] ?? migration, { ...facts, refused, failure }));
-        const status = withMode(statusOf(migration, verdict, node, rfc3339(facts.wallMs)), migration, facts);
+        const known = { ...facts, refused, failure: this.#failures.get(uidOf(migration)) };
+        const status = statusInQueue(migration, queue[0] ?? migration, forced.get(migration), known);
         found.set(uidOf(migration), status);
         if (isEnded({ status })) this.#ended.set(uidOf(migration), status);
       }
@@ -153,6 +147,22 @@ export class Migrations {
     const ordered = open.sort((a, b) => rank(a) - rank(b) || byAge(a, b));
     return [...Map.groupBy(ordered, ({ spec }) => spec.guestName).values()];
   }
+}
+
+/** @param first the guest's Migration whose turn it is */
+function statusInQueue(
+  migration: Migration,
+  first: Migration,
+  forced: ForcedVerdict | undefined,
+  facts: ForceFacts & MigrationFacts,
+): MigrationStatus {
+  const { guestName } = migration.spec;
+  const record = named(facts.state.guests, guestName);
+  const node =
+    record?.node ?? facts.objects.guests.find(({ metadata }) => metadata.name === guestName)?.status?.nodeName;
+  const isBarred = forced?.recovers && (record?.state === "Recovery" || record?.withoutHa);
+  const verdict = isBarred ? barred(migration) : (forced ?? verdictOf(migration, first, facts));
+  return withMode(statusOf(migration, verdict, node, rfc3339(facts.wallMs)), migration, facts);
 }
 
 /**

@@ -9,6 +9,7 @@ import {
   STORE_WENT_BACK_ANNOTATION,
 } from "../../crds/index.ts";
 import { type Lease, leaseEpoch } from "../../lib/kube/index.ts";
+import { withoutUndefined } from "../../lib/without-undefined.ts";
 import { hasOffConfirmation } from "../off-confirmation.ts";
 import type { VotesInForce } from "../votes-in-force.ts";
 import { type ConfirmedOff, fencingInForce, isStillOff, maySwitchOff } from "./device-proof.ts";
@@ -247,7 +248,7 @@ export class LeaseObserver {
         const spoke = spokeAt.get(name);
         const isInDoubt = spoke === undefined && Object.hasOwn(this.#observations, name) && !this.#isSilent(name, now);
         const fenceTime = input.mayRunOverride?.includes(name) ? undefined : this.#parametersOf(name)?.fenceDelay;
-        const observed = {
+        const observed: NodeObservation = {
           member: isMember,
           ...(awaited.includes(name) && !isMember && !fence.confirmedOff && { isAwaited: true }),
           ...(isMember && !confirmed.has(name) && { memberInDoubt: true }),
@@ -258,7 +259,7 @@ export class LeaseObserver {
           ...(this.#staysReleased(name) && { staysReleased: true }),
           fence,
           ...(abandoned && { abandoned }),
-          ...(fenceTime === undefined ? {} : { fenceTime }),
+          ...withoutUndefined({ fenceTime, spokeAt: spoke }),
           maySwitchOff: maySwitchOff(node, leaseOf(name, input.leases), {
             isMember,
             isSilent: this.#isSilent(name, now),
@@ -268,7 +269,7 @@ export class LeaseObserver {
           // With `afterSuccess: None`, a fenced node's guests do not fail over, unless a user confirmed that it is off.
           guestsWait: node.spec.fencing.afterSuccess === "None" && fence.confirmedBy !== BY_HAND,
         };
-        return [name, spoke === undefined ? observed : { ...observed, spokeAt: spoke }];
+        return [name, observed];
       }),
     );
   }

@@ -141,19 +141,13 @@ export function readiness(
     reason,
     message: (message || text) + (ready === "True" ? "" : remark),
   });
-  const asWanted =
-    state === "Started"
-      ? spec.state === "Started"
-      : state === "Stopped"
-        ? spec.state !== "Started"
-        : state === "Ignored";
   if (guest === undefined && state !== "Ignored") {
     const text = `Guest "${metadata.name}" is gone, and may still run on ${node}; apply it again, or delete this HAResource`;
     return { type: "Ready", status: "False", reason: "GuestNotFound", message: text };
   }
   if (rests && state === "Stopped")
     return finding("True", "Standby", "this site is the standby of its mirror, so it stays stopped until a Promotion");
-  if (!asWanted) return finding("False", state, `${state} on ${node}`);
+  if (!isAsWanted(state, spec.state)) return finding("False", state, `${state} on ${node}`);
   if (state === "Ignored") return finding("True", state, `${state} on ${node}`);
   if (!heard)
     return finding("Unknown", "NotConfirmed", `the agent of ${node} is silent, and its last report may be out of date`);
@@ -166,6 +160,11 @@ export function readiness(
   if (seen !== "Running" || where !== node)
     return finding("False", "NotRunning", `it should run on ${node}, but is ${seen ?? "not reported"} there`);
   return finding("True", state, `${state} on ${node}`);
+}
+
+function isAsWanted(state: GuestRecord["state"], wanted: HAResource["spec"]["state"]): boolean {
+  if (state === "Started") return wanted === "Started";
+  return state === "Stopped" ? wanted !== "Started" : state === "Ignored";
 }
 
 /** The condition Ready of a guest that HA has stopped. It is False if the guest runs, as after a manual start. */

@@ -10,6 +10,7 @@ import {
   type HAResourceStatus,
   isDecided,
 } from "../../crds/index.ts";
+import { withoutUndefined } from "../../lib/without-undefined.ts";
 import { conditionsOf, type Finding } from "../conditions.ts";
 import type { FailoverNotes } from "./failover-notes.ts";
 import { lastFailover } from "./last-failover.ts";
@@ -35,33 +36,37 @@ export function guestRecordOf(
   const status = resource.status;
   if (status?.state === undefined || status.nodeName === undefined || status.command === undefined) return undefined;
   if (!isDecided(status.state) || status.state === "Ignored") return undefined;
-  const action = status.command.action;
-  const { failures, nodeNames = [] } = status.attempts?.avoided ?? {};
+  const { attempts, command } = status;
+  const { failures, nodeNames = [] } = attempts?.avoided ?? {};
   return {
     state: status.state,
     node: status.nodeName,
-    ...(status.targetNodeName === undefined ? {} : { target: status.targetNodeName }),
     since: now,
-    command: {
-      uid: status.command.uid,
-      action: action === "Freeze" || action === "Error" ? "None" : action,
-      ...(status.command.targetNodeName === undefined ? {} : { target: status.command.targetNodeName }),
-      ...(status.command.timeoutSeconds === undefined ? {} : { stopTimeoutSeconds: status.command.timeoutSeconds }),
-      ...(status.command.migrationUid === undefined ? {} : { request: status.command.migrationUid }),
-      ...(status.command.data === undefined ? {} : { data: status.command.data }),
-    },
-    triedNodes: status.attempts?.triedNodeNames ?? [],
-    relocations: status.attempts?.relocations ?? 0,
-    ...(status.attempts?.crashed === true ? { crashed: true } : {}),
-    ...(failures === undefined ? {} : { returnBackoff: returnBackoffFrom(now, failures, nodeNames) }),
-    ...(status.homeNodeName === undefined ? {} : { home: status.homeNodeName }),
-    ...(status.moveBlockedBy === undefined ? {} : { moveBlockedBy: status.moveBlockedBy }),
-    ...(status.guarded === undefined ? {} : { guarded: status.guarded }),
-    ...(status.requestId === undefined ? {} : { requestId: status.requestId }),
+    command: commandOf(command),
+    triedNodes: attempts?.triedNodeNames ?? [],
+    relocations: attempts?.relocations ?? 0,
+    ...withoutUndefined({
+      target: status.targetNodeName,
+      home: status.homeNodeName,
+      moveBlockedBy: status.moveBlockedBy,
+      guarded: status.guarded,
+      requestId: status.requestId,
+      uid: resource.metadata.uid,
+      guestUid: guest?.metadata.uid,
+    }),
+    ...(attempts?.crashed === true && { crashed: true }),
+    ...(failures !== undefined && { returnBackoff: returnBackoffFrom(now, failures, nodeNames) }),
     ...(resource.guest && { withoutHa: true, desiredState: resource.spec.state === "Started" ? "Started" : "Stopped" }),
-    ...(resource.metadata.uid === undefined ? {} : { uid: resource.metadata.uid }),
-    ...(guest?.metadata.uid === undefined ? {} : { guestUid: guest.metadata.uid }),
-    ...(isTakenIn(status) ? { processed: `${status.command.uid}/Ok` } : {}),
+    ...(isTakenIn(status) && { processed: `${command.uid}/Ok` }),
+  };
+}
+
+function commandOf(command: NonNullable<HAResourceStatus["command"]>): GuestRecord["command"] {
+  const { uid, action, targetNodeName, timeoutSeconds, migrationUid, data } = command;
+  return {
+    uid,
+    action: action === "Freeze" || action === "Error" ? "None" : action,
+    ...withoutUndefined({ target: targetNodeName, stopTimeoutSeconds: timeoutSeconds, request: migrationUid, data }),
   };
 }
 

@@ -58,17 +58,8 @@ export class RunTimes {
       if (members.has(node)) continue;
       // An override keeps a cut-off node quorate, unless its watchdog had already reset it.
       const mayBeQuorate = !times.isDown && (seen.quorumOverride || seen.mayRunOverride?.includes(node) === true);
-      if (alive.has(node)) {
-        times.outSince = undefined;
-        times.isDown = false;
-      } else if (hasQuorum || (blocksQuorum && !mayBeQuorate)) {
-        if (times.outSince === undefined || mayBeQuorate) times.outSince = now;
-        times.isDown ||= now - times.outSince >= seen.fenceDelay;
-      } else if (!times.isDown) {
-        // Assume that the unreachable node still runs its guests: it may have lost the API server, but kept quorum.
-        times.outSince = undefined;
-        times.until = now;
-      }
+      const isExcluded = hasQuorum || (blocksQuorum && !mayBeQuorate);
+      recordAbsence(times, { isAlive: alive.has(node), isExcluded, mayBeQuorate }, seen.fenceDelay, now);
       recordGuests(node, times, mayBeQuorate, seen, now);
     }
   }
@@ -77,6 +68,29 @@ export class RunTimes {
   until(node: string, guest: string): Milliseconds | undefined {
     const times = this.#nodes.get(node);
     return times && Math.max(times.until, times.guests.get(guest) ?? times.until);
+  }
+}
+
+/** What is known about a node outside the membership. */
+interface Absence {
+  readonly isAlive: boolean;
+  /** The other nodes have quorum without it, or leave it too few votes. */
+  readonly isExcluded: boolean;
+  readonly mayBeQuorate: boolean;
+}
+
+/** Advances the times of a node outside the membership. */
+function recordAbsence(times: NodeTimes, absence: Absence, fenceDelay: Milliseconds, now: Milliseconds): void {
+  if (absence.isAlive) {
+    times.outSince = undefined;
+    times.isDown = false;
+  } else if (absence.isExcluded) {
+    if (times.outSince === undefined || absence.mayBeQuorate) times.outSince = now;
+    times.isDown ||= now - times.outSince >= fenceDelay;
+  } else if (!times.isDown) {
+    // Assume that the unreachable node still runs its guests: it may have lost the API server, but kept quorum.
+    times.outSince = undefined;
+    times.until = now;
   }
 }
 

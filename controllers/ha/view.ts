@@ -26,7 +26,9 @@ import {
   whyNotStartable,
   withoutHa,
 } from "../../crds/index.ts";
+import type { Lease } from "../../lib/kube/index.ts";
 import { Memo } from "../../lib/memo.ts";
+import { withoutUndefined } from "../../lib/without-undefined.ts";
 import { nodeWithoutLoad } from "../runtime/index.ts";
 import { complaints } from "./complaints.ts";
 import { type DataPlaces, dataOf } from "./data-loss.ts";
@@ -59,12 +61,12 @@ export interface NodeObservation {
   readonly maySwitchOff?: boolean;
   /** Whether `spec.fencing.afterSuccess: None` keeps the node's guests from failing over automatically. */
   readonly guestsWait?: boolean;
-  readonly memberInDoubt?: boolean;
-  readonly agentInDoubt?: boolean;
-  readonly reportsRestore?: boolean;
-  readonly staysReleased?: boolean;
+  readonly memberInDoubt?: true;
+  readonly agentInDoubt?: true;
+  readonly reportsRestore?: true;
+  readonly staysReleased?: true;
   readonly abandoned?: readonly string[];
-  readonly isAwaited?: boolean;
+  readonly isAwaited?: true;
 }
 
 export interface ViewInput extends Pick<DataPlaces, "ranUntil" | "reportedUntil" | "runEnd"> {
@@ -121,45 +123,48 @@ export function crmView(input: ViewInput): CrmView {
   };
 }
 
+const UNOBSERVED: NodeObservation = {
+  member: false,
+  agentAlive: false,
+  fence: { proven: false, reasons: ["this controller has not watched the node yet"] },
+};
+
 function nodeView(name: string, input: ViewInput): NodeView {
   const { objects } = input;
   const node = objects.nodes.find((n) => n.metadata.name === name);
   const lease = leaseOf(name, objects.leases);
-  const holder = holderOf(lease);
   const mode = lease?.metadata.annotations?.[MODE_ANNOTATION] ?? "Idle";
-  const observed = input.observations.get(name);
-  const listed = guestsIn(lease);
-  const guests = observed?.spokeAt === undefined ? undefined : listed;
+  const { maySwitchOff, guestsWait, ...observed } = input.observations.get(name) ?? UNOBSERVED;
   return {
-    member: observed?.member ?? false,
-    ...(observed?.memberInDoubt && { memberInDoubt: true }),
-    ...(observed?.agentInDoubt && { agentInDoubt: true }),
-    ...(observed?.reportsRestore && { reportsRestore: true }),
-    ...(observed?.staysReleased && { staysReleased: true }),
-    agentAlive: observed?.agentAlive ?? false,
+    ...observed,
     agentMode: MODES.has(mode) ? (mode as AgentMode) : "Idle",
     maintenance: wantsMaintenance(node),
     ...(isCordoned(node) && { cordoned: true }),
-    ...(node !== undefined && leaves(node, input) ? { leaving: true } : {}),
-    lease: holder,
-    fence: observed?.fence ?? { proven: false, reasons: ["this controller has not watched the node yet"] },
-    ...(observed?.spokeAt === undefined ? {} : { spokeAt: observed.spokeAt }),
-    ...(guests === undefined ? {} : { guests }),
-    ...(guests === undefined && listed !== undefined && holder !== "none" && { lastGuests: listed }),
-    ...(observed?.abandoned && { abandoned: observed.abandoned }),
-    ...(observed?.isAwaited && { isAwaited: true }),
-    hardwareFencing: observed?.maySwitchOff === true,
-    ...(observed?.guestsWait === true ? { guestsWait: true } : {}),
-    ...(observed?.fenceTime === undefined ? {} : { fenceTime: observed.fenceTime }),
+    ...(node !== undefined && leaves(node, input) && { leaving: true }),
+    lease: holderOf(lease),
+    ...listedGuests(lease, observed.spokeAt !== undefined),
+    hardwareFencing: maySwitchOff === true,
+    ...(guestsWait && { guestsWait }),
     ...(lease === undefined && { joined: mayHaveJoined(node, objects) ? "Unknown" : "Never" }),
     ...watchdogProblem(node),
     ...(!objects.inventories.some(({ metadata }) => metadata.name === name) && { withoutInventory: true }),
-    capacity: { cpu: node?.status?.capacity?.cpu ?? 0, memory: node?.status?.capacity?.memoryBytes ?? 0 },
-    ...(node?.status?.usage === undefined
-      ? {}
-      : {
-          measured: { cpu: (node.status.usage.cpuMillicores ?? 0) / 1000, memory: node.status.usage.memoryBytes ?? 0 },
-        }),
+    ...loadOf(node),
+  };
+}
+
+/** The guests that a Lease lists. They count as running only if the agent has updated it recently. */
+function listedGuests(lease: Lease | undefined, isCurrent: boolean): Pick<NodeView, "guests" | "lastGuests"> {
+  const listed = guestsIn(lease);
+  if (listed === undefined) return {};
+  if (isCurrent) return { guests: listed };
+  return holderOf(lease) === "none" ? {} : { lastGuests: listed };
+}
+
+function loadOf(node: ClusterNode | undefined): Pick<NodeView, "capacity" | "measured"> {
+  const { capacity, usage } = node?.status ?? {};
+  return {
+    capacity: { cpu: capacity?.cpu ?? 0, memory: capacity?.memoryBytes ?? 0 },
+    ...(usage && { measured: { cpu: (usage.cpuMillicores ?? 0) / 1000, memory: usage.memoryBytes ?? 0 } }),
   };
 }
 
@@ -221,7 +226,6 @@ function guestViews(
     if (guest?.status?.nodeName === undefined || isDeleted) continue;
     if (incomplete.has(name) && isQueued(resource)) continue;
     const runsOn = running.get(name);
-    const load = measured.get(name);
     const [owner, spentUid] = [guest.status.nodeName, spentResults?.get(name)];
     const fixed = fixedViews.get(resource, [guest, spentUid, offers], () => ({
       ...guestView(resource, guest, owner, spentUid),
@@ -232,12 +236,10 @@ function guestViews(
     const view = {
       ...fixed,
       ...dataOf(resource, guest, jobs.get(name) ?? [], places, mirrors.get(name)),
-      ...(fixed.oldestData !== undefined && { oldestData: fixed.oldestData }),
       ...stability(resource, guest, wallMs),
       ...forkOf(guest, entries.get(guest.metadata.uid ?? "")),
       ...moves.ofGuest(guest, runsOn),
-      ...(load === undefined ? {} : { measured: load }),
-      ...(runsOn === undefined ? {} : { runsOn }),
+      ...withoutUndefined({ oldestData: fixed.oldestData, measured: measured.get(name), runsOn }),
     };
     views[name] = mustStop(mirrors.get(name), guest) ? stoppedByMirror(view, resource) : view;
   }
@@ -323,25 +325,17 @@ function guestView(resource: HAResource, guest: Guest, owner: string, spentUid: 
   return {
     requested: spec.state,
     owner,
-    ...(resource.metadata.uid === undefined ? {} : { uid: resource.metadata.uid }),
-    ...(guest.metadata.uid === undefined ? {} : { guestUid: guest.metadata.uid }),
-    ...(status?.nodeName === undefined ? {} : { lastNode: status.nodeName }),
+    ...withoutUndefined({
+      uid: resource.metadata.uid,
+      guestUid: guest.metadata.uid,
+      lastNode: status?.nodeName,
+      group: spec.groupName,
+      result: currentResult(resource, spentUid),
+    }),
     maxRestarts: spec.maxRestarts,
     ...(spec.recoveryPriority === 0 ? {} : { priority: spec.recoveryPriority }),
     maxRelocations: spec.maxRelocations,
     failback: spec.failback !== "Never",
-    ...(spec.groupName === undefined ? {} : { group: spec.groupName }),
-    ...(status?.result === undefined || status.result.uid === spentUid
-      ? {}
-      : {
-          result: {
-            uid: status.result.uid,
-            outcome: status.result.outcome,
-            ...(status.result.nodeName === undefined ? {} : { nodeName: status.result.nodeName }),
-            ...(status.result.armed === undefined ? {} : { armed: status.result.armed }),
-            ...(status.result.message === undefined ? {} : { message: status.result.message }),
-          },
-        }),
     running: guest.status?.state === "Running" && guest.status.lastNodeName === owner,
     canMoveLive: guest.spec.machine !== undefined,
     ...(migrationPolicy !== "LiveIfPossible" && { migrationPolicy }),
@@ -349,6 +343,12 @@ function guestView(resource: HAResource, guest: Guest, owner: string, spentUid: 
     ...(manualLock(guest) === undefined ? {} : { lock: lockOf(guest.status?.lock ?? "") }),
     defined: { cpu: guest.spec.resources.cpu, memory: bytesOf(guest.spec.resources.memory) },
   };
+}
+
+function currentResult({ status }: HAResource, spentUid: string | undefined): GuestView["result"] {
+  if (status?.result === undefined || status.result.uid === spentUid) return undefined;
+  const { uid, outcome, nodeName, armed, message } = status.result;
+  return withoutUndefined({ uid, outcome, nodeName, armed, message });
 }
 
 /** Converts a Guest's lock to the kebab case that `crmStep` uses: `SnapshotDelete` becomes `snapshot-delete`. */

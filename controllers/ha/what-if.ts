@@ -12,6 +12,7 @@ import {
   type NodeVerdict,
   type NodeView,
   place,
+  type World,
   worldOf,
 } from "./step/index.ts";
 
@@ -72,33 +73,19 @@ export function whatIf(objects: ClusterObjects, present: Moment, hypothesis: Hyp
   const world = worldOf(end.state, end.view);
   const needed = new Map<string, number>();
   const guests = objects.guests.flatMap(({ metadata: { name: guest }, spec }): GuestOutcome[] => {
-    const { owner: from, running, data = {} } = named(present.view.guests, guest) ?? {};
-    if (from === undefined || running !== true) return [];
+    const view = named(present.view.guests, guest);
+    if (view?.running !== true) return [];
+    const from = view.owner;
     const record = named(end.state.guests, guest);
     const to = record?.node ?? from;
     needed.set(to, (needed.get(to) ?? 0) + bytesOf(spec.resources.memory));
     const isLost = hypothesis.lose.includes(from);
-    if (to !== from) {
-      if (!isLost) return [{ guest, from, to, outcome: "Moved" }];
-      const holder = holders.get(guest) ?? to;
-      const copy = named(data, holder);
-      const time = copy?.is === "Older" ? copy.time : Infinity;
-      // Round the age of an outdated copy up to 1 s, because `ageOfDataSeconds: 0` means that no data is lost.
-      const least = time === Infinity ? 0 : 1;
-      const age = time !== UNKNOWN_TIME && { ageOfDataSeconds: Math.max(least, Math.round((wallMs - time) / 1000)) };
-      return [{ guest, from, to, outcome: "Recovered", ...age, ...(holder !== to && { dataFrom: holder }) }];
-    }
+    if (to !== from && !isLost) return [{ guest, from, to, outcome: "Moved" }];
+    if (to !== from)
+      return [{ guest, from, to, outcome: "Recovered", ...dataUsed(view, holders.get(guest), to, wallMs) }];
     if (!isLost && !hypothesis.drain.includes(from)) return [];
-    const stays = { guest, from, outcome: isLost ? "Down" : "Stays" } as const;
-    const isUnderHa = objects.resources.some((one) => one.metadata.name === guest && one.spec.state !== "Ignored");
-    const isUnmovable = record === undefined || named(present.view.guests, guest)?.withoutHa === "Unset";
-    if (isUnmovable || (isLost && !isUnderHa)) return [{ ...stays, reason: "NotUnderHA" }];
-    if (!quorate) return [{ ...stays, reason: "NoQuorum" }];
-    if (isLost && record.state !== "Recovery") return [{ ...stays, reason: "NotGuarded" }];
-    const { moveBlockedBy } = record;
-    if (!isLost && moveBlockedBy !== undefined) return [{ ...stays, reason: "LiveOnly", moveBlockedBy }];
-    const verdicts = [...place(guest, record, isLost ? "receive" : "stay", world).verdicts()];
-    return [{ ...stays, reason: "NoNode", verdicts: Object.fromEntries(verdicts.filter(([node]) => node !== from)) }];
+    const why = whyItStays({ id: guest, record, view, isLost }, objects, world);
+    return [{ guest, from, outcome: isLost ? "Down" : "Stays", ...why }];
   });
   const overcommitted = [...new Set(guests.flatMap(({ to }) => to ?? []))].sort().flatMap((node) => {
     const memoryBytes = named(present.view.nodes, node)?.capacity.memory ?? 0;
@@ -106,6 +93,45 @@ export function whatIf(objects: ClusterObjects, present: Moment, hypothesis: Hyp
     return memoryBytes > 0 && neededBytes > memoryBytes ? [{ node, neededBytes, memoryBytes }] : [];
   });
   return { quorate, guests, overcommitted };
+}
+
+/** The age and the place of the copy from which a guest would be recovered on the node `to`. */
+function dataUsed(
+  { data = {} }: GuestView,
+  sender: string | undefined,
+  to: string,
+  wallMs: number,
+): Pick<GuestOutcome, "ageOfDataSeconds" | "dataFrom"> {
+  const holder = sender ?? to;
+  const copy = named(data, holder);
+  const time = copy?.is === "Older" ? copy.time : Infinity;
+  // Round the age of an outdated copy up to 1 s, because `ageOfDataSeconds: 0` means that no data is lost.
+  const least = time === Infinity ? 0 : 1;
+  const age = time !== UNKNOWN_TIME && { ageOfDataSeconds: Math.max(least, Math.round((wallMs - time) / 1000)) };
+  return { ...age, ...(holder !== to && { dataFrom: holder }) };
+}
+
+/** A guest that remains on a lost or drained node. `view` is its present, and `record` the predicted state. */
+interface Stranded {
+  readonly id: string;
+  readonly view: GuestView;
+  readonly record: GuestRecord | undefined;
+  readonly isLost: boolean;
+}
+
+function whyItStays(
+  { id, view, record, isLost }: Stranded,
+  { resources }: ClusterObjects,
+  world: World,
+): Pick<GuestOutcome, "reason" | "moveBlockedBy" | "verdicts"> {
+  const isUnderHa = resources.some((one) => one.metadata.name === id && one.spec.state !== "Ignored");
+  if (record === undefined || view.withoutHa === "Unset" || (isLost && !isUnderHa)) return { reason: "NotUnderHA" };
+  if (!world.view.quorate) return { reason: "NoQuorum" };
+  if (isLost && record.state !== "Recovery") return { reason: "NotGuarded" };
+  const { moveBlockedBy } = record;
+  if (!isLost && moveBlockedBy !== undefined) return { reason: "LiveOnly", moveBlockedBy };
+  const verdicts = [...place(id, record, isLost ? "receive" : "stay", world).verdicts()];
+  return { reason: "NoNode", verdicts: Object.fromEntries(verdicts.filter(([node]) => node !== view.owner)) };
 }
 
 function keepsQuorum({ cluster, nodes }: ClusterObjects, lose: readonly string[], view: CrmView): boolean {

@@ -39,6 +39,11 @@ function followObject(id: string, record: GuestRecord, world: World): readonly A
     const left = leftBehind(record);
     return [record.withoutHa ? { dropped: id } : drop(id, "deleted", left), ...adopt(id, view, world, left)];
   }
+  return updateRecord(id, record, view);
+}
+
+/** Copies to the CRM's state what must outlast a change of the guest's objects. */
+function updateRecord(id: string, record: GuestRecord, view: GuestView): readonly AnyChange[] {
   // Remember whether the guest should run, so that a later switch to `runStrategy: Manual` neither starts nor stops it.
   if (record.withoutHa && !isOnDemand(view.withoutHa) && record.desiredState !== view.requested)
     return [{ guest: id, record: { desiredState: view.requested === "Started" ? "Started" : "Stopped" } }];

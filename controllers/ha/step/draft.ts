@@ -75,11 +75,7 @@ export class Draft implements World {
       if (change.events) this.events.push(...change.events);
       if (change.effects) this.effects.push(...change.effects);
       if (change.refused) this.refused.push(...change.refused);
-      if ("guest" in change) this.#changeGuest(change.guest, change);
-      else if ("adopted" in change) this.#adopt(change);
-      else if ("dropped" in change) this.#drop(change.dropped, change.left);
-      else if ("node" in change) this.#changeNode(change.node, change.record);
-      else if ("cluster" in change) this.cluster = { ...this.cluster, ...change.cluster };
+      this.#changeState(change);
     }
   }
 
@@ -131,6 +127,14 @@ export class Draft implements World {
       commandCount: this.#commandCount,
       imbalancedRounds,
     };
+  }
+
+  #changeState(change: AnyChange): void {
+    if ("guest" in change) this.#changeGuest(change.guest, change);
+    else if ("adopted" in change) this.#adopt(change);
+    else if ("dropped" in change) this.#drop(change.dropped, change.left);
+    else if ("node" in change) this.#changeNode(change.node, change.record);
+    else if ("cluster" in change) this.cluster = { ...this.cluster, ...change.cluster };
   }
 
   #changeGuest(id: string, change: Change): void {

@@ -55,24 +55,43 @@ export function nextFenceOrder(
   // Keep a power-off order that has succeeded: it is the proof that the host is off.
   if (isForThisBoot && outcome === "Off") return given;
   if (first === undefined || agents.length === 0) return undefined;
-  const give = (level: number, nodeName: string, failures: number): GivenOrder => ({
+  const give = ({ level = first, nodeName }: Attempt, failures: number): GivenOrder => ({
     order: { uid, nodeName, level, boot, ...(renewTime === undefined ? {} : { renewTime }), failures },
     since: now,
   });
-  const after = (agent: string) => agents.find((each) => each > agent) ?? agents[0] ?? agent;
-  if (given === undefined || order === undefined || !isForThisBoot)
-    return give(first, need.preferred ?? agents[0] ?? "", need.failures ?? 0);
+  if (given === undefined || !isForThisBoot)
+    return give({ nodeName: need.preferred ?? agents[0] ?? "" }, need.failures ?? 0);
+  const next = outcome === "Failed" ? afterFailure(given, need, now) : afterSilence(given, need, now);
+  return "order" in next ? next : give(next, given.order.failures);
+}
 
-  const { nodeName, level, failures } = order;
-  if (outcome === "Failed") {
-    const next = levels.find((each) => each > level);
-    if (next !== undefined) return give(next, agents.includes(nodeName) ? nodeName : after(nodeName), failures);
-    if (given.isLast !== true) return { order: { ...order, failures: failures + 1 }, since: now, isLast: true };
-    // A failed manual fence is not retried: the user has seen the failure, and expects no later power-off.
-    if (renewTime === undefined || now - given.since < PAUSE_MS) return given;
-    return give(first, after(nodeName), failures);
-  }
+/** The agent and the level of a new order. The level defaults to the first. */
+interface Attempt {
+  readonly nodeName: string;
+  readonly level?: number;
+}
+
+/** Tries the next level, or after the last one and a pause, the first with another agent. */
+function afterFailure(given: GivenOrder, need: FenceNeed, now: Milliseconds): GivenOrder | Attempt {
+  const { order } = given;
+  const { nodeName } = order;
+  const level = need.levels.find((each) => each > order.level);
+  if (level !== undefined)
+    return { level, nodeName: need.agents.includes(nodeName) ? nodeName : agentAfter(nodeName, need) };
+  if (given.isLast !== true) return { order: { ...order, failures: order.failures + 1 }, since: now, isLast: true };
+  // A failed manual fence is not retried: the user has seen the failure, and expects no later power-off.
+  if (need.renewTime === undefined || now - given.since < PAUSE_MS) return given;
+  return { nodeName: agentAfter(nodeName, need) };
+}
+
+/** Asks another agent once the present one is gone, or has not answered in time. */
+function afterSilence(given: GivenOrder, need: FenceNeed, now: Milliseconds): GivenOrder | Attempt {
+  const { nodeName, level } = given.order;
   const { attemptMs } = fenceTimeouts(need.devices.filter((device) => device.level === level));
-  if (agents.includes(nodeName) && now - given.since < attemptMs) return given;
-  return give(levels.includes(level) ? level : first, after(nodeName), failures);
+  if (need.agents.includes(nodeName) && now - given.since < attemptMs) return given;
+  return { nodeName: agentAfter(nodeName, need), ...(need.levels.includes(level) && { level }) };
+}
+
+function agentAfter(agent: string, { agents }: FenceNeed): string {
+  return agents.find((each) => each > agent) ?? agents[0] ?? agent;
 }

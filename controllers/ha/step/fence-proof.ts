@@ -2,6 +2,7 @@
  * Converts the inputs of `fenceGate` to a stored proof and back, so that a fence can be verified later. Stored times
  * are milliseconds before the decision.
  */
+
 import type {
   FenceEvidence,
   FenceProof,
@@ -10,6 +11,7 @@ import type {
   ProofReport,
   ProofTimings,
 } from "../../../crds/index.ts";
+import { withoutUndefined } from "../../../lib/without-undefined.ts";
 import { type GateInput, isProvenSilent, missingFor, REBOOTED, silentFor, totalVotes } from "./fence-gate.ts";
 import type { FenceObservations, GateParameters } from "./lease-observations.ts";
 import type { Timings } from "./timings.ts";
@@ -115,11 +117,11 @@ function memberships(
     if (seen === undefined || absence === undefined) continue;
     const { revision } = facts(leases.get(reporter));
     const { ringId, members = [], qdeviceVotes, ageMilliseconds = 0, silences } = seen.report ?? {};
-    const report: ProofReport = {
+    const report: ProofReport = withoutUndefined({
       nodeName: reporter,
-      ...(revision === undefined ? {} : { revision }),
+      revision,
       votes: whole(votes[reporter] ?? 0),
-      ...(qdeviceVotes === undefined ? {} : { qdeviceVotes: whole(qdeviceVotes) }),
+      qdeviceVotes: qdeviceVotes === undefined ? undefined : whole(qdeviceVotes),
       renewedMilliseconds: whole(now - seen.changedAt),
       saidMilliseconds: whole(now - (seen.saidAfter ?? now)),
       watchedMilliseconds: whole(now - seen.begunAt),
@@ -127,16 +129,13 @@ function memberships(
       missingUntilMilliseconds: whole(now - absence.until),
       ageMilliseconds: whole(ageMilliseconds),
       silentMilliseconds: whole(silences?.[node] ?? 0),
-    };
-    const key = JSON.stringify([ringId, members]);
-    const known = found.get(key);
-    if (known !== undefined) known.reports.push(report);
-    else
-      found.set(key, {
-        ...(ringId === undefined ? {} : { ringId: ringId.slice(0, LONGEST_NAME) }),
-        members: members.slice(0, MOST_MEMBERS).map((member) => member.slice(0, LONGEST_NAME)),
-        reports: [report],
-      });
+    });
+    const membership: ProofMembership = withoutUndefined({
+      ringId: ringId?.slice(0, LONGEST_NAME),
+      members: members.slice(0, MOST_MEMBERS).map((member) => member.slice(0, LONGEST_NAME)),
+      reports: [],
+    });
+    found.getOrInsert(JSON.stringify([ringId, members]), membership).reports.push(report);
   }
   return [...found.values()];
 }

@@ -18,32 +18,28 @@ export interface Fences {
 }
 
 export function fenceNodes(world: World): Fences {
-  const waiting = new Map<string, string[]>();
-  for (const id of world.guests.ids) {
-    const record = world.guests.get(id);
-    if (record?.state !== "Fence") continue;
-    const ids = waiting.get(record.node);
-    if (ids) ids.push(id);
-    else waiting.set(record.node, [id]);
-  }
+  const inFence = world.guests.ids.filter((id) => world.guests.get(id)?.state === "Fence");
+  const waiting = Map.groupBy(inFence, (id) => world.guests.get(id)?.node);
   const changes: AnyChange[] = [];
   let ended = false;
   let cancelled = false;
   for (const name of [...world.nodes.keys()].sort()) {
     const view = named(world.view.nodes, name);
     const guests = waiting.get(name) ?? [];
-    if (!view) continue;
-    const isIdle = guests.length === 0 && world.nodes.get(name)?.state !== "Fence";
-    if (isIdle && !isKnownOff(view) && !holdsUpGuest(name, world)) continue;
+    if (!view || !needsFence(name, guests, view, world)) continue;
     if (cameBack(view)) {
       changes.push(...cancelFence(name, guests, world));
       cancelled = true;
     } else {
       changes.push(...fenceNode(name, guests, view, world));
-      if (view.lease === "crm" && guests.length > 0) ended = true;
+      ended ||= view.lease === "crm" && guests.length > 0;
     }
   }
   return { changes, ended: ended || cancelled, cancelled };
+}
+
+function needsFence(node: string, guests: readonly string[], view: NodeView, world: World): boolean {
+  return guests.length > 0 || world.nodes.get(node)?.state === "Fence" || isKnownOff(view) || holdsUpGuest(node, world);
 }
 
 /**

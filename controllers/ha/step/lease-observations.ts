@@ -135,35 +135,54 @@ function observe(
   if (old.token === token) return { ...old, readAt: now, released: read.released };
   const gap = now - old.changedAt > parameters.reportFreshness;
   const continued = !gap && old.report?.ringId === report?.ringId;
-  const lacking: Record<string, Absence> = {};
   const written = sample.beat && { beat: sample.beat, by: writtenBy(sample.beat, gap ? undefined : old.written, now) };
   const saidAfter = Math.min(old.changedAt, written?.by ?? now) - (report?.ageMilliseconds ?? 0);
-  if (report?.quorate === true && report.members.includes(sample.node) && report.hasUnnamed !== true) {
-    for (const node of nodes) {
-      if (report.members.includes(node)) continue;
-      const previous = continued ? old.lacking[node] : undefined;
-      lacking[node] =
-        previous === undefined
-          ? { since: now, until: now }
-          : { since: previous.since, until: Math.max(previous.until, saidAfter) };
-    }
-  }
-  const [renewed, spoke] = [sample.holder === "agent", sample.holder !== "crm"];
-  // Only the agent changes the beat.
-  const hasBeaten = old.written !== undefined && old.written.beat.milliseconds !== sample.beat?.milliseconds;
-  const isRenewedFree = sample.holder === "none" && hasBeaten;
-  const waiting = isRenewedFree && sample.reportsRestore && sample.report;
+  const absences = absentFrom(report, sample.node, nodes).map((node) => [
+    node,
+    extended(continued ? old.lacking[node] : undefined, saidAfter, now),
+  ]);
   return {
     ...read,
-    ...(waiting && { waiting }),
-    ...(isRenewedFree && { renewsReleasedSince: (gap ? undefined : old.renewsReleasedSince) ?? now }),
+    ...freeRenewal(sample, old, gap, now),
     changedAt: now,
     begunAt: old.begunAt,
     saidAfter,
-    renewed,
-    spoke,
-    lacking,
+    renewed: sample.holder === "agent",
+    spoke: sample.holder !== "crm",
+    lacking: Object.fromEntries(absences),
     ...(written && { written }),
+  };
+}
+
+/** Whether the report's host is itself a member of a quorate partition. */
+function isQuorate(report: MembershipReport | undefined, reporter: string): report is MembershipReport {
+  return report?.quorate === true && report.members.includes(reporter);
+}
+
+/** The nodes whose absence from the quorate partition a report proves. */
+function absentFrom(report: MembershipReport | undefined, reporter: string, nodes: readonly string[]): string[] {
+  if (!isQuorate(report, reporter) || report.hasUnnamed === true) return [];
+  return nodes.filter((node) => !report.members.includes(node));
+}
+
+function extended(previous: Absence | undefined, saidAfter: Milliseconds, now: Milliseconds): Absence {
+  if (previous === undefined) return { since: now, until: now };
+  return { since: previous.since, until: Math.max(previous.until, saidAfter) };
+}
+
+/** What is recorded if the agent has renewed a Lease that has no holder. */
+function freeRenewal(
+  { holder, beat, report, reportsRestore }: LeaseSample,
+  old: Observation,
+  gap: boolean,
+  now: Milliseconds,
+): Pick<Observation, "waiting" | "renewsReleasedSince"> {
+  // Only the agent changes the beat.
+  const hasBeaten = old.written !== undefined && old.written.beat.milliseconds !== beat?.milliseconds;
+  if (holder !== "none" || !hasBeaten) return {};
+  return {
+    ...(reportsRestore && report && { waiting: report }),
+    renewsReleasedSince: (gap ? undefined : old.renewsReleasedSince) ?? now,
   };
 }
 
@@ -208,20 +227,24 @@ export function currentMembership(
   now: Milliseconds,
   parameters: GateParameters,
 ): MembershipView {
+  const fresh = Object.entries(observations).filter(([, seen]) => now - seen.changedAt <= parameters.reportFreshness);
+  const speakers = fresh.filter(([, seen]) => seen.spoke);
+  const members = listedBy(fresh);
+  return {
+    quorate: members.size > 0,
+    members,
+    confirmed: listedBy(speakers),
+    alive: new Set(fresh.filter(([, seen]) => seen.renewed).map(([reporter]) => reporter)),
+    spokeAt: new Map(speakers.map(([reporter, seen]) => [reporter, seen.changedAt])),
+  };
+}
+
+/** The members in the reports of those agents that have quorum. */
+function listedBy(reporters: readonly (readonly [string, Observation])[]): Set<string> {
   const members = new Set<string>();
-  const confirmed = new Set<string>();
-  const alive = new Set<string>();
-  const spokeAt = new Map<string, Milliseconds>();
-  let quorate = false;
-  for (const [reporter, seen] of Object.entries(observations)) {
-    if (now - seen.changedAt > parameters.reportFreshness) continue;
-    if (seen.renewed) alive.add(reporter);
-    if (seen.spoke) spokeAt.set(reporter, seen.changedAt);
+  for (const [reporter, seen] of reporters) {
     const report = seen.report ?? seen.waiting;
-    if (report?.quorate !== true || !report.members.includes(reporter)) continue;
-    quorate = true;
-    for (const member of report.members) members.add(member);
-    if (seen.spoke) for (const member of report.members) confirmed.add(member);
+    if (isQuorate(report, reporter)) for (const member of report.members) members.add(member);
   }
-  return { quorate, members, confirmed, alive, spokeAt };
+  return members;
 }

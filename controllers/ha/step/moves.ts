@@ -92,48 +92,60 @@ export function waitUntilItLeft({ id, record, view }: Case, world: World): Chang
 
 export function moveEnded(outcome: Outcome, guest: Case, world: World): Change | undefined {
   const { id, record, view } = guest;
-  const { node, target, home } = record;
+  const { node } = record;
   // The agent has only forwarded a copy, or failed to. The nodes' reports show which data the guest can start from.
   if (record.command.data !== undefined && outcome !== "TryAgain") return { to: "Recovery" };
   const staysOff = isOnDemand(view.withoutHa) && hasShutDown(view.result);
   const to: DecidedState = view.requested === "Started" && !staysOff ? "Started" : "RequestStop";
-  const desiredState = staysOff && ({ desiredState: "Stopped" } as const);
-  switch (outcome === "Ok" && to === "Started" && hasUnguardedTarget(guest, world) ? "Failed" : outcome) {
+  const fields: RecordFields = staysOff ? { desiredState: "Stopped" } : {};
+  switch (outcome) {
     case "Ok":
-      if (target === undefined) return undefined;
-      return {
-        to,
-        bind: target,
-        // Only `Recovery` permits older data. An agent without a DiskInventory leaves no stamps to check.
-        data: hasNewest(id, node, world) && named(world.view.nodes, node)?.withoutInventory ? "Any" : undefined,
-        record: {
-          ...desiredState,
-          node: target,
-          home: target === home ? undefined : home,
-          moveBackoff: undefined,
-          failover: undefined,
-          // Record the guest as protected by the target's watchdog, which an agent arms before each start. A live
-          // migration involves no start, so the watchdog may not be armed yet.
-          guarded: record.state !== "Migrate",
-        },
-        shown: { node: target },
-      };
+      if (to === "Started" && hasUnguardedTarget(guest, world)) return stayOnSource(guest, to, fields, world);
+      return bindToTarget(guest, to, fields, world);
     case "AlreadyRunning":
       return { events: [haEvent("guest.place.skipped", id, { reason: "already-running" })], to, shown: { node } };
     case "WrongNode":
-    case "Failed": {
       // If the guest is bound to the node, the agent's cache was stale, and the move can be retried.
-      if (outcome === "WrongNode" && view.owner !== node) return fail(guest, { what: "move", reason: "wrong-node" });
-      const instead = relocateInstead(guest, world);
-      if (instead !== undefined) return instead;
-      const moveBackoff = nextMove(record, world);
-      const blocked = blockedByAgent(guest);
-      const events = [...(blocked.events ?? []), ...failedMove(id, moveBackoff, world)];
-      return { events, to, record: { ...blocked.record, moveBackoff, ...desiredState }, shown: { node } };
-    }
+      if (view.owner !== node) return fail(guest, { what: "move", reason: "wrong-node" });
+      return stayOnSource(guest, to, fields, world);
+    case "Failed":
+      return stayOnSource(guest, to, fields, world);
     default:
       return undefined; // not done yet
   }
+}
+
+function bindToTarget({ id, record }: Case, to: DecidedState, fields: RecordFields, world: World): Change | undefined {
+  const { node, target, home } = record;
+  if (target === undefined) return undefined;
+  return {
+    to,
+    bind: target,
+    // Only `Recovery` permits older data. An agent without a DiskInventory leaves no stamps to check.
+    data: hasNewest(id, node, world) && named(world.view.nodes, node)?.withoutInventory ? "Any" : undefined,
+    record: {
+      ...fields,
+      node: target,
+      home: target === home ? undefined : home,
+      moveBackoff: undefined,
+      failover: undefined,
+      // Record the guest as protected by the target's watchdog, which an agent arms before each start. A live
+      // migration involves no start, so the watchdog may not be armed yet.
+      guarded: record.state !== "Migrate",
+    },
+    shown: { node: target },
+  };
+}
+
+/** Ends a failed move, unless a relocation can replace a live migration. */
+function stayOnSource(guest: Case, to: DecidedState, fields: RecordFields, world: World): Change {
+  const { id, record } = guest;
+  const instead = relocateInstead(guest, world);
+  if (instead !== undefined) return instead;
+  const moveBackoff = nextMove(record, world);
+  const blocked = blockedByAgent(guest);
+  const events = [...(blocked.events ?? []), ...failedMove(id, moveBackoff, world)];
+  return { events, to, record: { ...blocked.record, moveBackoff, ...fields }, shown: { node: record.node } };
 }
 
 /** Whether the target's watchdog has failed during a relocation, so that only the source can start the guest. */

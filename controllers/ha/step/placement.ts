@@ -83,17 +83,27 @@ function choose(id: string, record: Placed, purpose: Purpose, world: World): str
   const { newest, preferred, partners } = shortlist(id, record, purpose, world);
   if (newest.length === 0) return undefined;
   const usable = newest.flatMap(({ nodes }) => nodes);
-  // `failback: Never` overrides node priorities, but not the rules between guests.
-  if (mayStay && !mayFailBack(id, world)) {
-    const fitting = keepTogether(partners, keepApart(id, usable, world), world);
-    if (fitting.includes(current)) return current;
-    if (fitting.length === 1) return fitting[0];
-  }
+  const settled = mayStay ? withoutFailback(id, current, usable, partners, world) : undefined;
+  if (settled !== undefined) return settled;
   if (purpose === "retry" && usable.every((node) => triedNodes.includes(node))) return current;
   const candidates = keepTogether(partners, preferred, world);
   if (purpose !== "retry" && home !== undefined && candidates.includes(home)) return home;
   if (mayStay && candidates.includes(current)) return current;
   return world.loads.best(id, spreadOut(id, candidates, world));
+}
+
+/** `failback: Never` overrides node priorities, but not the rules between guests. Undefined if priorities decide. */
+function withoutFailback(
+  id: string,
+  current: string,
+  usable: readonly string[],
+  partners: readonly string[],
+  world: World,
+): string | undefined {
+  if (mayFailBack(id, world)) return undefined;
+  const fitting = keepTogether(partners, keepApart(id, usable, world), world);
+  if (fitting.includes(current)) return current;
+  return fitting.length === 1 ? fitting[0] : undefined;
 }
 
 interface Shortlist {
@@ -172,13 +182,25 @@ function obstacleOn(node: string, id: string, record: Placed, purpose: Purpose, 
   // A running guest may stay on its node even if the watchdog or a storage has failed there, so skip those checks.
   if (purpose === "stay" && node === record.node) return undefined;
   if (!canGuard(world, node)) return "WatchdogUnavailable";
-  const { unfitNodes, oldestData = 0, forcedTo } = named(world.view.guests, id) ?? {};
+  const { unfitNodes, forcedTo } = named(world.view.guests, id) ?? {};
   // Exempt the guest's own node from `unfitNodes`: just after a boot, it may briefly lack a bridge or the like.
   if ((node !== record.node || record.forwarding) && unfitNodes?.includes(node) === true) return "CannotStart";
   // A failover avoids the nodes of failed starts. An earlier crash is no reason to prefer older data.
   const avoidsTried = isFailover(purpose) && (record.forwarding !== undefined || !record.crashed);
   if (avoidsTried && record.triedNodes.includes(node) && !hasNewest(id, node, world)) return "FailedThere";
   if (isFailover(purpose) && forcedTo !== undefined && node !== forcedTo) return "ForcedElsewhere";
+  return dataObstacleOn(node, id, record, purpose, world);
+}
+
+/** Why the guest can neither use the node's disks nor get its data there. */
+function dataObstacleOn(
+  node: string,
+  id: string,
+  record: Placed,
+  purpose: Purpose,
+  world: World,
+): Objection | undefined {
+  const { oldestData = 0, forcedTo } = named(world.view.guests, id) ?? {};
   const data = dataOn(id, node, world);
   if (data === undefined || data.is === "Newest") return undefined;
   if (data.is === "NoStorage" || data.is === "StorageFailed") return data.is;

@@ -8,7 +8,7 @@ import { waitsForTarget } from "./live-move.ts";
 import { forwardNewerCopy, move } from "./moves.ts";
 import { keepApart } from "./partners.ts";
 import { isAllowed, place } from "./placement.ts";
-import type { CrmEffect, DecidedState, HaEvent } from "./types.ts";
+import type { CrmEffect, DecidedState, GuestRecord, GuestView, HaEvent } from "./types.ts";
 import { canGuard, isLost, isOnline, type World } from "./world.ts";
 
 /**
@@ -45,32 +45,63 @@ export function recover(guest: Case, world: World): Change | undefined {
   if (others.length > 0)
     return { events: [haEvent("guest.runs-twice", id, { nodes: [running, ...others].join(", ") })], to: "Error" };
   if (running === undefined && (view.isForked || waitsForTarget(guest))) return WAIT;
-  const isRefused = view.data !== undefined && isOnline(world, record.node);
-  if (isRefused && world.now - record.since < REPORT_GRACE) return WAIT;
+  if (isRefused(guest, world) && world.now - record.since < REPORT_GRACE) return WAIT;
   const known = running ?? boundElsewhere(guest, world);
+  const choice = chooseNode(guest, world);
+  if (known === undefined) return failOver(guest, choice, world);
+  return bindTo(guest, known, choice.hasCopy && choice.node === known, world);
+}
+
+/** Whether the guest is in `Recovery` because its node lacks its data, and not because that was fenced. */
+function isRefused({ record, view }: Case, world: World): boolean {
+  return view.data !== undefined && isOnline(world, record.node);
+}
+
+interface Choice {
+  readonly node: string | undefined;
+  /** Whether the guest can start from the node's own copy. */
+  readonly hasCopy: boolean;
+}
+
+function chooseNode(guest: Case, world: World): Choice {
+  const { id, record } = guest;
   const { forwarding, ...rest } = record;
   const anywhere = { ...rest, triedNodes: [] };
   const untried = forwarding || record.triedNodes.length > 0 ? place(id, record, "recover", world).node : undefined;
   const direct = untried ?? place(id, anywhere, "recover", world).node;
-  const eligible = direct ?? place(id, anywhere, "receive", world).node;
-  const best = eligible === undefined ? leavingOwnNode(guest, world) : direct;
-  const node = known ?? eligible ?? best;
-  const detour = known === undefined ? viaNodeWithNewestData(guest, node, world) : undefined;
+  if (direct !== undefined) return { node: direct, hasCopy: true };
+  const receiver = place(id, anywhere, "receive", world).node;
+  if (receiver !== undefined) return { node: receiver, hasCopy: false };
+  return { node: leavingOwnNode(guest, world), hasCopy: true };
+}
+
+/** Brings the best data to the chosen node, and then binds the guest to it. */
+function failOver(guest: Case, { node, hasCopy }: Choice, world: World): Change {
+  const detour = viaNodeWithNewestData(guest, node, world);
   if (detour !== undefined) return detour;
   if (node === undefined) return withoutNode(guest, world);
-  const fencedAt = isRefused ? {} : { fencedAt: world.nodes.get(record.node)?.fencedAt ?? world.now };
-  const failover = forwarding?.failover ?? { from: lostNode(guest, node, world), ...fencedAt };
-  if (known === undefined && (best === undefined || awaitsHolder(guest, best, world))) {
-    const waits = record.awaitsHolderSince === undefined ? { record: { awaitsHolderSince: world.now } } : WAIT;
-    return forwardNewerCopy(guest, node, failover, world, false) ?? (best ? waits : withoutNode(guest, world));
-  }
-  const forwarded = known === undefined ? forwardNewerCopy(guest, node, failover, world) : undefined;
+  const mayStart = hasCopy && !awaitsHolder(guest, node, world);
+  const forwarded = forwardNewerCopy(guest, node, failoverTo(guest, node, world), world, mayStart);
   if (forwarded !== undefined) return forwarded;
+  if (mayStart) return bindTo(guest, node, true, world);
+  if (!hasCopy) return withoutNode(guest, world);
+  return guest.record.awaitsHolderSince === undefined ? { record: { awaitsHolderSince: world.now } } : WAIT;
+}
 
+function failoverTo(guest: Case, node: string, world: World): NonNullable<GuestRecord["failover"]> {
+  const { record } = guest;
+  const fencedAt = isRefused(guest, world) ? {} : { fencedAt: world.nodes.get(record.node)?.fencedAt ?? world.now };
+  return record.forwarding?.failover ?? { from: lostNode(guest, node, world), ...fencedAt };
+}
+
+/** @param usesCopy whether the guest may start from the node's copy, even if that lacks its last writes */
+function bindTo(guest: Case, node: string, usesCopy: boolean, world: World): Change {
+  const { id, record, view } = guest;
+  const failover = failoverTo(guest, node, world);
   const { events, effects } = staleLock(guest);
   const to: DecidedState =
     view.requested === "Started" ? "Started" : view.requested === "Disabled" ? "Stopped" : "RequestStop";
-  const data = node === best ? chosenOn(id, node, world) : undefined;
+  const data = usesCopy ? chosenOn(id, node, world) : undefined;
   const dated = data?.dataTime === undefined ? {} : { dataTime: data.dataTime };
   return {
     events: [haEvent("guest.recover", id, { node: record.node, target: node, ...dated }), ...events],
@@ -78,7 +109,7 @@ export function recover(guest: Case, world: World): Change | undefined {
     to,
     bind: node,
     data,
-    record: { node, guarded: running === undefined, failover, knownHolder: bestHolder(id, world, node) },
+    record: { node, guarded: (view.runsOn ?? []).length === 0, failover, knownHolder: bestHolder(id, world, node) },
     shown: to === "Stopped" ? {} : { node },
   };
 }
@@ -105,12 +136,15 @@ function awaitsHolder({ id, record, view }: Case, target: string, world: World):
   return Object.entries(data).some(([node, copy]) => {
     if (isReturning(node, world) && rankOn(id, node, world) > rankOn(id, target, world)) return true;
     if (node === ranOn || !isOnline(world, node)) return false;
-    const { agentAlive } = named(world.view.nodes, node) ?? {};
-    const isUnread = copy.is === "NoCopy" && !copy.isIncomplete;
-    if (node === syncTarget && (isUnread || !agentAlive)) return true;
+    if (node === syncTarget && mayHideCopy(node, copy, world)) return true;
     if (copy.is !== "Older") return copy.is === "Newest";
     return copy.rank > rankOn(id, target, world) && (syncTarget ?? copy.includedSessionIds) !== undefined;
   });
+}
+
+function mayHideCopy(node: string, copy: NonNullable<GuestView["data"]>[string], world: World): boolean {
+  const isUnread = copy.is === "NoCopy" && !copy.isIncomplete;
+  return isUnread || !named(world.view.nodes, node)?.agentAlive;
 }
 
 /** Whether the host is a member, but its fence has not ended yet or its agent is not yet known to hold the Lease. */

@@ -209,22 +209,26 @@ function mergeTogether(rules: readonly ResourceRule[]): TogetherSet[] {
 function impliedApart(sets: readonly TogetherSet[], apart: readonly ResourceRule[]): ResourceRule[] {
   const explicit = new Set(apart.flatMap((rule) => pairsOf(rule.guests)));
   const setOf = new Map(sets.flatMap((set) => set.guests.map((guest) => [guest, set] as const)));
-  const implied = new Map<string, ResourceRule>();
-  for (const rule of apart) {
-    for (const inside of rule.guests) {
+  const implied = apart.flatMap(({ guests }) =>
+    guests.flatMap((inside) => {
       const set = setOf.get(inside);
-      if (!set || rule.guests.some((other) => other !== inside && setOf.get(other) === set)) continue;
-      for (const member of set.guests) {
-        for (const other of rule.guests) {
-          if (other === inside || explicit.has(pair(member, other))) continue;
-          const guests = [member, other].sort(compare);
-          const id = `_implicit-negative-${setId(set)}-${guests.join("-")}`;
-          implied.set(id, { id, kind: "keep-apart", guests });
-        }
-      }
-    }
-  }
-  return [...implied.values()];
+      const others = guests.filter((other) => other !== inside);
+      return !set || others.some((other) => setOf.get(other) === set) ? [] : apartFromSet(set, others, explicit);
+    }),
+  );
+  return [...new Map(implied.map((rule) => [rule.id, rule])).values()];
+}
+
+/** The rules that keep each guest of the set apart from each of `others`, except for pairs that have one. */
+function apartFromSet(set: TogetherSet, others: readonly string[], explicit: ReadonlySet<string>): ResourceRule[] {
+  return set.guests.flatMap((member) =>
+    others
+      .filter((other) => !explicit.has(pair(member, other)))
+      .map((other): ResourceRule => {
+        const guests = [member, other].sort(compare);
+        return { id: `_implicit-negative-${setId(set)}-${guests.join("-")}`, kind: "keep-apart", guests };
+      }),
+  );
 }
 
 /**

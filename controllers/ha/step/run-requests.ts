@@ -36,11 +36,14 @@ function carryOut(action: RunRequest["action"], { record, view }: Case, world: W
   };
   // Also act on a manually controlled guest that is recorded as Stopped: a user may just have started it on the host.
   const isAtRest = state === "Started" || (onDemand && state === "Stopped");
-  if (action === "Restart") {
-    const isDisarmed = world.cluster.disarm !== undefined && view.withoutHa === undefined;
-    if (UNSETTLED.has(state) || (isAtRest && (isDisarmed || !isOnline(world, node)))) return undefined;
-    return isAtRest ? { ...wanted, ...stop } : wanted;
-  }
-  if (!onDemand || !isAtRest) return wanted;
+  if (action === "Restart" && UNSETTLED.has(state)) return undefined;
+  if (!isAtRest) return wanted;
+  if (action === "Restart") return mayRestart({ record, view }, world) ? { ...wanted, ...stop } : undefined;
+  if (!onDemand) return wanted;
   return action === "Stop" ? { ...wanted, ...stop } : { ...wanted, to: "RequestStart", shown: { node } };
+}
+
+function mayRestart({ record, view }: Pick<Case, "record" | "view">, world: World): boolean {
+  const isDisarmed = world.cluster.disarm !== undefined && view.withoutHa === undefined;
+  return !isDisarmed && isOnline(world, record.node);
 }
