@@ -24,6 +24,14 @@ describe("an etcd restore, model-checked", () => {
       for (const defect of ["-DTRUSTS_TIME", "-DOLD_REPORTS"]) assert.match(await disarm(defect), /assertion violated/);
     });
 
+  if (LONG)
+    it("executes no revived request, and each part of the barrier is needed", async () => {
+      const request = (...flags) => search(model, "-DREQUEST", ...flags);
+      for (const hosts of [2, 3]) assert.match(await request(`-DN=${hosts}`), /errors: 0\n/);
+      for (const defect of ["NO_RECHECK", "NO_SWITCH", "NO_WITHDRAWAL", "STALE_READ"])
+        assert.match(await request("-DN=2", `-D${defect}`), /assertion violated/);
+    });
+
   for (const [defect, hosts] of LONG ? Object.entries(HOSTS_BY_DEFECT) : [])
     it(`is unsafe with ${defect}`, async () =>
       assert.match(await search(model, `-DN=${hosts}`, `-D${defect}`), /assertion violated/));

@@ -6,6 +6,9 @@
  * The guest never runs twice in the cluster. Unless a person has confirmed a host as off, it never starts while the
  * objects lack its last run or its mirror. With DISKLESS the guest has no runs, so no ledger claims anything.
  *
+ * With REQUEST, the backup has an open request that acts once, and the only fact is its end. An agent reads the request,
+ * and then passes the barrier. Unless a person has confirmed a host as off, it never executes the revived request.
+ *
  * Differences from the code:
  * - No start waits for a silent member, which the code does for 30 s.
  * - A host that was just cut off still runs. The witnesses detect the restore, and the CRM then waits for its fence.
@@ -27,6 +30,10 @@
  *   IGNORES_GAP   a gap in renewals does not renew that wait (with three hosts)
  *   TRUSTS_TIME   a restore is settled without a confirmation that the absent hosts are off (with DISARM)
  *   OLD_REPORTS   a detected restore keeps the restored confirmations and reports (with DISARM)
+ *   NO_RECHECK    the barrier relies on the last renewal, and does not read the Lease again (with REQUEST)
+ *   NO_SWITCH     only starts wait for other agents (with REQUEST)
+ *   NO_WITHDRAWAL recovery leaves open requests alone (with REQUEST)
+ *   STALE_READ    a request that was read before the barrier rose is executed after it has lifted (with REQUEST)
  *   NO_WITNESSES  the assumption: half of the hosts have stored the last fact before the restore.
  *                 Of two hosts, one that stays up or outlives the other remembers a renewal since the backup
  */
@@ -58,7 +65,13 @@ bool closed;                    /* the watchdogs are closed */
 bool unguarded, savedUnguarded; /* in etcd: no timeout proves the guest stopped */
 byte vacant, savedVacant;       /* was absent and ran nothing, and has not acquired its Lease since */
 
+#ifdef REQUEST
+bool requested = true;          /* in etcd: the request is open */
+byte revived;                   /* has read the request from the restored objects */
+#define fact() skip
+#else
 inline fact() { if :: phase == Saved -> lacks = true; knows = 0 :: else fi }
+#endif
 
 inline store() {
 #ifndef NO_COUNT
@@ -74,6 +87,9 @@ inline renew() {
      flagged = flagged | me; counted = counted & ~me; stored = stored & ~me; heard[_pid] = 0;
 #ifndef OLD_REPORTS
      vacant = 0;
+#endif
+#if defined(REQUEST) && !defined(STALE_READ)
+     revived = revived & ~me;
 #endif
 #ifndef STAYS_SURE
      sure = sure & ~me; absent[_pid] = 0; met = met & ~me
@@ -92,6 +108,9 @@ inline renew() {
 
 inline settle() {
   flagged = flagged & up & ~me; unguarded = closed;
+#if defined(REQUEST) && !defined(NO_WITHDRAWAL)
+  requested = false;
+#endif
   if :: runs & up -> bound = runs; fenced = false :: else fi
 }
 
@@ -104,7 +123,14 @@ inline settle() {
 #else
 #define verified (!(heard[_pid] & flagged & up) && (2 * size(witnesses) > N || !awaited))
 #endif
-#if defined(NO_CLAIMS) || defined(DISKLESS)
+#ifdef NO_RECHECK
+#define passes ((began & me) && !(flagged & me) && (sure & me))
+#elif defined(NO_SWITCH)
+#define passes acts
+#else
+#define passes (acts && (sure & me))
+#endif
+#if defined(NO_CLAIMS) || defined(DISKLESS) || defined(REQUEST)
 #define claimed false
 #else
 #define claimed (phase == Restored && lacks && (claims | knows & me))
@@ -129,8 +155,17 @@ end:
   :: d_step { N == 2 && acts && (sure & me) -> absent[_pid] = ALL & ~up; store() }
   :: d_step { up & me ->
        up = up & ~me; runs = (closed -> runs : runs & ~me); sure = sure & ~me; heard[_pid] = 0; counted = counted & ~me | stored & me;
+#ifdef REQUEST
+       revived = revived & ~me;
+#endif
        began = began & ~me; met = met & ~me; savedMet = savedMet & ~me }
   :: d_step { !(up & me) -> up = up | me }
+#ifdef REQUEST
+  :: d_step { acts && (sure & me) && phase == Saved && requested -> requested = false; lacks = true; knows = 0; renew() }
+  /* Only the first host executes the request. It reads nothing while the barrier is closed. */
+  :: d_step { _pid == 0 && (began & me) && phase == Restored && lacks && requested && (passes || (sure & counted & me)) -> revived = me }
+  :: d_step { (revived & me) && passes -> assert(confirmed) }
+#endif
 #ifdef DISARM
   :: d_step { acts && !closed -> closed = true; unguarded = true; renew(); fact() }
   :: d_step { runs & ~up & me -> runs = runs & ~me }
@@ -142,7 +177,7 @@ end:
   :: d_step { acts && !(sure & me) && !(awaited & up) && areOff -> confirmed = true; sure = sure | me; heard[_pid] = 0 }
   :: d_step { acts && (sure & me) && bound == me && !(runs & me) && !(listed & ~me) && !claimed ->
        assert(!runs);
-#ifndef DISKLESS
+#if !defined(DISKLESS) && !defined(REQUEST)
        assert(confirmed || !(phase == Restored && lacks));
 #endif
        runs = me; renew(); fact() }
@@ -173,6 +208,9 @@ end:
     phase = Restored; bound = savedBound; listed = savedListed; met = savedMet; fenced = savedFenced; savedFenced = false;
     unguarded = savedUnguarded; savedUnguarded = false;
     vacant = savedVacant; savedVacant = 0;
+#ifdef REQUEST
+    requested = true;
+#endif
 #ifndef IGNORES_GAP
     /* A gap ends the verification, and renewals that were seen before it do not count. */
     for (k : 0 .. N - 1) {
@@ -180,6 +218,8 @@ end:
     };
 #endif
     savedBound = 0; savedListed = 0; savedMet = 0 };
-endRepair:
+#ifndef REQUEST
+endRecovery:
   d_step { claims -> lacks = false }
+#endif
 }
