@@ -76,7 +76,7 @@ export interface GuestParts {
   readonly sync?: Pick<NodeSync, "beforeMove" | "close" | "tick"> | undefined;
   readonly syncCopies: Pick<SyncCopies, "shownInFound">;
   readonly volumeMoves: Pick<VolumeMoves, "begin" | "idle" | "tick">;
-  readonly inventory: Pick<Inventory, "close" | "problemOf" | "reconcile" | "storages">;
+  readonly inventory: Pick<Inventory, "close" | "forgetWrites" | "problemOf" | "reconcile" | "storages">;
   readonly recoveryPoints: Pick<RecoveryPoints, "close" | "reconcile">;
   readonly leftovers: Pick<Leftovers, "reconcile">;
   readonly shutdownLink: ShutdownLink;
@@ -116,10 +116,10 @@ export function guestParts(wiring: Wiring): GuestParts {
   const transfers = transferParts(wiring, driving, observers);
   const { departures, finalSync, guest, holds, mirrors, replication, report, stopped } = transfers;
   const snapshots = snapshotParts(wiring, driving, observers, transfers);
-  const { corosync, requests } = wiring.host;
+  const { corosync, barrier } = wiring.host;
   const sync = new NodeSync(
     context,
-    { corosync, drivers, guests, replication, requests, syncCopies, report },
+    { corosync, drivers, guests, replication, requests: barrier.guarded.client, syncCopies, report },
     substitutes.syncMechanics,
   );
   const checks = new StartChecks(context, { sources: snapshots.sources, mirrors, inventory });
@@ -139,8 +139,7 @@ export function guestParts(wiring: Wiring): GuestParts {
   });
   const moves = liveMigrations(wiring, driving, observers, transfers);
   const { points = (...args) => new RecoveryPoints(...args) } = substitutes;
-  const recoveryPoints = points(context, {
-    requests: wiring.host.requests,
+  const recoveryPoints = points(barrier.guarded, {
     stopped,
     finalSync,
     // A change in these values triggers a search of the storages for new recovery points.
@@ -216,39 +215,43 @@ type ObserverParts = ReturnType<typeof observerParts>;
 /** Builds the parts that observe the host's guests and disks. */
 function observerParts(wiring: Wiring, { drivers, machineEvents, guestRecords, stops, syncCopies }: DriverParts) {
   const { context, lrm } = wiring;
+  const { barrier, ledger } = wiring.host;
   const { node, namespace, host, clock, caches, events } = context;
   const load = new NodeLoad(context, { drivers });
   const isKeptRunning = (name: string) => caches.resource(name)?.spec.state === "Started";
   const volumes = new HotVolumes(context, { drivers, guestRecords });
-  const keepsDevices = (guest: Guest) => guestRecords.keepsDevices(guest, caches.cluster());
+  const keepsDevices = (guest: Guest) => guestRecords.isSpecOutdated(guest);
   const health = new GuestHealth(context, { drivers, guestRecords, volumes, isKeptRunning, keepsDevices });
   const exports = new DiskExports(context);
-  const inventory = new Inventory(context, {
-    ledger: wiring.host.ledger,
-    requests: wiring.host.requests,
-    syncCopies,
-    members: () => answeringMembers(wiring.host.corosync.quorum),
-    onReadable: (storage) => void exports.cleanUp(storage),
-    forget: async (removal) => {
-      for (const guest of await guestRecords.forget(removal)) await forgetLastBackups(context, guest);
-      await forgetDeletedSets(host, removal.vmid);
-      await forgetIdleStamp(host, removal.vmid);
-      await forgetHandover(host, removal.vmid);
+  const inventory = new Inventory(
+    { ...barrier.guarded, ...context },
+    {
+      ledger,
+      requests: barrier.guarded.client,
+      syncCopies,
+      members: () => answeringMembers(wiring.host.corosync.quorum),
+      onReadable: (storage) => void exports.cleanUp(storage),
+      forget: async (removal) => {
+        for (const guest of await guestRecords.forget(removal)) await forgetLastBackups(context, guest);
+        await forgetDeletedSets(host, removal.vmid);
+        await forgetIdleStamp(host, removal.vmid);
+        await forgetHandover(host, removal.vmid);
+      },
+      isInUse: async (vmid) => {
+        if (await syncCopies.ofVmid(vmid)) return true;
+        const known = (await readGuestRecords(host, namespace)).filter((each) => each.vmid === vmid);
+        const here = known.length === 0 ? undefined : await drivers.here(caches.guests(), namespace, node);
+        return known.some(({ guest }) => (here?.get(guest)?.state ?? "Stopped") !== "Stopped");
+      },
     },
-    isInUse: async (vmid) => {
-      if (await syncCopies.ofVmid(vmid)) return true;
-      const known = (await readGuestRecords(host, namespace)).filter((each) => each.vmid === vmid);
-      const here = known.length === 0 ? undefined : await drivers.here(caches.guests(), namespace, node);
-      return known.some(({ guest }) => (here?.get(guest)?.state ?? "Stopped") !== "Stopped");
-    },
-  });
+  );
   const marks = new MigrationMarks(host, namespace);
   const moveReports = new MoveReports(clock);
   const guests = new GuestWatch(context, {
     renewedAt: lrm.renewedAt,
     onChange: lrm.onChange,
-    mayBeRestored: lrm.mayBeRestored,
-    skippedRun: () => wiring.host.ledger.skippedRun,
+    areInDoubt: () => !barrier.isOpen,
+    skippedRun: () => ledger.skippedRun,
     moveReports,
     drivers,
     guestRecords,
@@ -278,8 +281,10 @@ function transferParts(
 ) {
   const { context, substitutes } = wiring;
   const { caches } = context;
-  const { ledger, requests, shutdown } = wiring.host;
-  const { mayBeRestored } = wiring.lrm;
+  const { barrier, ledger, shutdown } = wiring.host;
+  // Behind the barrier, a stopped guest may have run elsewhere, and a run would date its old disks as current. A running
+  // guest's status may lack a volume until its report.
+  const isHeld = (name: string) => !barrier.isOpen && !(guests.running(name) === true && guests.hasReported(name));
   const slots = new TransferSlots(() => caches.cluster()?.spec.replication.maxParallelRuns ?? Infinity);
   const departures = new Departures(context, { slots, record: (name) => caches.record(name) });
   const guest = (name: string) => {
@@ -288,17 +293,17 @@ function transferParts(
   };
   const holds: GuestWatch["holds"] = (...asked) => guests.holds(...asked);
   const report = () => inventory.flush();
-  const stopped = stoppedGuests(context, { drivers, guestRecords, guest, holds, requests });
+  const stopped = stoppedGuests(context, { drivers, guestRecords, guest, holds });
   const { isAtRest } = stopped;
   const { replication: newReplication = (...args) => new NodeReplication(...args), peers } = substitutes;
   const replication = newReplication(context, {
     ledger,
-    requests,
+    requests: barrier.guarded.client,
     drivers,
     guests,
     slots,
     isAtRest,
-    mayBeRestored,
+    isHeld,
     goesDown: () => shutdown.requested,
     report,
   });
@@ -318,7 +323,8 @@ function transferParts(
           isAtRest,
           report,
           inventory,
-          mayBeRestored,
+          barrier,
+          isHeld,
           syncCopies,
         },
         peers,
@@ -349,7 +355,7 @@ function liveMigrations(
 }
 
 function volumeMoves(
-  { context, substitutes: { copier = new HostCopier(context) }, host: { requests } }: Wiring,
+  { context, substitutes: { copier = new HostCopier(context) }, host: { barrier } }: Wiring,
   { drivers, guestRecords }: DriverParts,
   { guests, inventory, moveReports }: ObserverParts,
   { replication, slots }: TransferParts,
@@ -363,15 +369,14 @@ function volumeMoves(
     guestRecords,
     moveReports,
     replication,
-    requests,
     slots,
     onRetired,
   };
-  return new VolumeMoves(context, collaborators);
+  return new VolumeMoves(barrier.guarded, collaborators);
 }
 
 function leftovers(
-  { context, lrm: { mayBeRestored }, substitutes }: Wiring,
+  { host: { barrier }, substitutes }: Wiring,
   { guestRecords, syncCopies }: DriverParts,
   { health, inventory }: ObserverParts,
   { replication, stopped: { isAtRest } }: TransferParts,
@@ -379,14 +384,13 @@ function leftovers(
   const { leftovers: create = (...args) => new Leftovers(...args) } = substitutes;
   const { onRecoveryPoint } = replication;
   const saveClones = (vmid: number) => replication.saveClones(vmid);
-  return create(context, {
+  return create(barrier.guarded, {
     guestRecords,
     health,
     inventory,
     syncCopies,
     saveClones,
     isAtRest,
-    mayBeRestored,
     onRecoveryPoint,
   });
 }
@@ -403,7 +407,7 @@ function sleepWatch({ context, lrm: { renewedAt } }: Wiring, drivers: Guests): S
 }
 
 function snapshotParts(
-  { context, options: { release }, host: { requests, shutdown } }: Wiring,
+  { context, options: { release }, host: { barrier, shutdown } }: Wiring,
   { drivers }: DriverParts,
   { guests, inventory }: ObserverParts,
   { finalSync, replication, stopped }: TransferParts,
@@ -418,15 +422,12 @@ function snapshotParts(
     snapshotMutex: (vmid) => SnapshotMutex.of(host, vmid),
   });
   const restic = `${programOnHost(release)}/bin/restic`;
-  const mayBeOutdated = (guest: string) => replication.mayBeOutdated(guest);
-  const backups = new NodeBackups(context, { drivers, finalSync, mayBeOutdated, requests, restic, sets, stopped });
-  const snapshots = nodeSnapshots(context, {
+  const backups = new NodeBackups(barrier.guarded, { drivers, finalSync, restic, sets, stopped });
+  const snapshots = nodeSnapshots(barrier.guarded, {
     drivers,
     finalSync,
     guests,
     inventory,
-    mayBeOutdated,
-    requests,
     sets,
     stopped,
     fromBackup: (...order) => backups.fill(...order),

@@ -8,7 +8,7 @@ import { podSecretReader } from "./cluster/identity/index.ts";
 import { QDevice } from "./cluster/qdevice/index.ts";
 import { ResetWatch } from "./cluster/status/index.ts";
 import type { NodeContext } from "./context.ts";
-import { Ledger, requestGuard } from "./ha/ledger/index.ts";
+import { Barrier, Ledger } from "./ha/ledger/index.ts";
 import { ClusterStartup, HostSightings, ShutdownWatch } from "./ha/shutdown/index.ts";
 import { KeeperSupervisor } from "./ha/watchdog/index.ts";
 import type { NodeAgentOptions } from "./options.ts";
@@ -25,7 +25,8 @@ export interface LrmHooks {
   readonly announce: () => Promise<number | undefined>;
   /** When this node's Lease was last renewed. */
   readonly renewedAt: () => number | undefined;
-  readonly mayBeRestored: () => boolean;
+  /** See `Lrm.isCurrent`. */
+  readonly isCurrent: () => boolean;
   /** Renews this node's Lease at once, instead of at the next heartbeat. */
   readonly renewLeaseNow: (signal: AbortSignal) => Promise<void>;
 }
@@ -62,7 +63,7 @@ export type HostParts = ReturnType<typeof hostParts>;
 export function hostParts(
   context: NodeContext,
   { release }: NodeAgentOptions,
-  { announce, onChange, mayBeRestored }: LrmHooks,
+  { announce, onChange, isCurrent }: LrmHooks,
 ) {
   const { host, caches } = context;
   const reset = new ResetWatch(host);
@@ -83,7 +84,7 @@ export function hostParts(
     keeper,
     qdevice,
     ledger,
-    requests: requestGuard(context, { ledger, mayBeRestored }),
+    barrier: new Barrier(context, { ledger, isCurrent }),
     startup: new ClusterStartup(context),
     sightings: new HostSightings(context),
   };

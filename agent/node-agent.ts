@@ -43,7 +43,7 @@ export class NodeAgent {
       onGuestChange: (guest) => this.#changed(guest),
       announce: () => this.#announceWatchdog(),
       renewedAt: () => this.#lrm?.renewedAt,
-      mayBeRestored: () => this.#lrm?.mayBeRestored ?? true,
+      isCurrent: () => this.#lrm?.isCurrent === true,
       renewLeaseNow: async (signal) => {
         if (this.#lrm === undefined) throw new QuorateError("LeaseNotHeld", "the agent does not hold its Lease yet");
         await this.#lrm.renewLeaseNow(signal);
@@ -147,13 +147,14 @@ export class NodeAgent {
   /** Starts all periodic tasks but the LRM. @param withdrawn is aborted if a shutdown of the host is cancelled */
   #startLoops(bootId: string, withdrawn: AbortController, signal: AbortSignal): Promise<void>[] {
     const { caches, clock, log } = this.#context;
-    const { corosync, keeper, qdevice, shutdown } = this.#parts.host;
+    const { barrier, corosync, keeper, qdevice, shutdown } = this.#parts.host;
     const { drivers, guests, health, media, machines, owner, recoveryPoints, replication, sleep } = this.#parts.guest;
     const { fencing, membership, prechecks, report } = this.#parts.cluster;
     const reboots = new Reboots(this.#context, { corosync, guests }, bootId);
     const lockStatus = new LockStatus(this.#context);
     const every = (ms: number, what: string, work: () => Promise<unknown>) =>
       loop(what, ms, work, { clock, log, signal });
+    const mayChangeData = () => corosync.quorate() && barrier.isOpen;
     const whileUp = AbortSignal.any([signal, shutdown.begun]);
     return [
       this.#parts.guest.consoles?.run(signal) ?? Promise.resolve(),
@@ -177,7 +178,7 @@ export class NodeAgent {
       every(TICK_MS, "keeper", () => keeper.keep()),
       every(TICK_MS, "caches", async () => caches.catchUp()),
       every(TICK_MS, "ledger", () => this.#saveLedger()),
-      every(TICK_MS, "witnesses", async () => this.#lrm?.verifyObjects(corosync.quorum)),
+      every(TICK_MS, "barrier", () => this.#keepBarrier()),
       every(TICK_MS, "fencing", async () => fencing.reconcile()),
       every(TICK_MS, "guests", () => this.#observeGuests()),
       every(RESUME_MS, "paused-guests", () => resumeHeldGuests(drivers, log)),
@@ -190,10 +191,10 @@ export class NodeAgent {
       every(STATUS_MS, "status", () => report.write(bootId)),
       every(TICK_MS, "replication", async () => corosync.quorate() && replication.tick(signal)),
       every(SYNC_MS, "synchronous", async () => this.#parts.guest.sync?.tick(signal)),
-      every(TICK_MS, "volume-moves", () => this.#parts.guest.volumeMoves.tick(corosync.quorate(), signal)),
+      every(TICK_MS, "volume-moves", () => this.#parts.guest.volumeMoves.tick(mayChangeData(), signal)),
       every(TICK_MS, "recovery-points", async () => {
-        if (corosync.quorate()) await recoveryPoints.reconcile(signal);
-        if (corosync.quorate()) await this.#parts.guest.leftovers.reconcile();
+        if (mayChangeData()) await recoveryPoints.reconcile(signal);
+        if (mayChangeData()) await this.#parts.guest.leftovers.reconcile();
       }),
       every(TICK_MS, "locks", async () => caches.isAdopted() && lockStatus.report()),
       every(TICK_MS, "inventory", () => this.#parts.guest.inventory.reconcile()),
@@ -205,6 +206,12 @@ export class NodeAgent {
       }),
       every(TRANSFER_MS, "transfer", () => replication.serve()),
     ];
+  }
+
+  async #keepBarrier(): Promise<void> {
+    const { host, guest, cluster } = this.#parts;
+    if (host.barrier.needsReports()) for (const part of [cluster.report, guest.inventory]) part.forgetWrites();
+    await this.#lrm?.verifyObjects(host.corosync.quorum);
   }
 
   #noteMembers(): Promise<void> {

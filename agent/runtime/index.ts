@@ -27,4 +27,4 @@ export {
 export { sharedCall } from "./shared-call.ts";
 export { StateFile } from "./state-file.ts";
 export { patchStatus, writeStatus, writeStatusByUid } from "./status-writer.ts";
-export { type WatchParts, watchOf } from "./watch.ts";
+export { type Watches, type WatchParts, watchOf } from "./watch.ts";

@@ -3,7 +3,8 @@
  * controllers withdraw all that are open. Agents read a request again after they have ruled out a restore. Pure.
  */
 import { findCondition } from "../conditions.ts";
-import type { DiskInventory, GuestSnapshot, RecoveryPoint, ReplicationJob } from "../types.ts";
+import type { KubeObject } from "../resource.ts";
+import type { BackupStore, DiskInventory, GuestSnapshot, RecoveryPoint, ReplicationJob, Restore } from "../types.ts";
 
 /** Annotation of a GuestSnapshot: the `spec.restoreRequest` that was open after an etcd restore, and is refused. */
 export const WITHDRAWN_REQUEST_ANNOTATION = "quorate.dev/withdrawn-request";
@@ -25,4 +26,24 @@ export function requestsRemoval({ spec: { remove = [], removeLeftovers = [] } }:
 
 export function requestsCopyRemoval({ metadata, spec }: ReplicationJob): boolean {
   return metadata.deletionTimestamp !== undefined && spec.removalPolicy !== "Keep";
+}
+
+export function requestsReplacement({ spec, status }: Restore): boolean {
+  return spec.inPlace === true && status?.completionTime === undefined;
+}
+
+const REQUESTS: Readonly<Record<string, (object: never) => boolean | string | undefined>> = {
+  // A store's request changes with the set of discarded Backups, which agents do not cache.
+  BackupStore: ({ status }: BackupStore) => status?.request,
+  DiskInventory: requestsRemoval,
+  GuestSnapshot: requestsRollback,
+  RecoveryPoint: requestsPromotionOrDiscard,
+  ReplicationJob: requestsCopyRemoval,
+  Restore: requestsReplacement,
+};
+
+/** A fingerprint of the object's open request to an agent. Empty if it has none. */
+export function openRequestOf({ kind }: { readonly kind: string }, object: KubeObject | undefined): string {
+  const request = object && REQUESTS[kind]?.(object as never);
+  return request ? `${object?.metadata.generation} ${request}` : "";
 }

@@ -7,7 +7,6 @@ import assert from "node:assert/strict";
 import { dirname, join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { execa } from "execa";
-import { NEVER_RESTORED } from "../../agent/ha/ledger/testing/index.ts";
 import { NodeBackups } from "../../agent/protection/backups/index.ts";
 import { digestOf, quickRepository, STORAGES } from "../../agent/protection/backups/testing/index.ts";
 import { ConsistentSets, nodeSnapshots, readJournal } from "../../agent/protection/snapshots/index.ts";
@@ -133,11 +132,9 @@ describe("backups through the API", { skip: whyNoControlPlane() ?? btrfsMissing(
       caches,
       finalSync: async () => {},
       inventory: { disksOf: () => [], subscribe: () => {} },
-      mayBeOutdated: () => false,
       locks,
       storages: new Storages({ host, node, cluster: () => cluster }),
       drivers: { quiesce: async () => async () => {} },
-      requests: NEVER_RESTORED,
       stopped: {
         isAtRest: async () => true,
         whileStopped: (_guest: string, _restore: object, work: () => Promise<void>) => work(),

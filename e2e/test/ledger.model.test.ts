@@ -28,7 +28,7 @@ describe("an etcd restore, model-checked", () => {
     it("executes no revived request, and each part of the barrier is needed", async () => {
       const request = (...flags) => search(model, "-DREQUEST", ...flags);
       for (const hosts of [2, 3]) assert.match(await request(`-DN=${hosts}`), /errors: 0\n/);
-      for (const defect of ["NO_RECHECK", "NO_SWITCH", "NO_WITHDRAWAL", "STALE_READ"])
+      for (const defect of ["NO_RECHECK", "NO_SWITCH", "NO_WITHDRAWAL", "STALE_READ", "TRUSTS_RING"])
         assert.match(await request("-DN=2", `-D${defect}`), /assertion violated/);
     });
 

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from "node:util";
-import { CLUSTER_NODES, type ClusterNodeStatus, findCondition, STORE_WENT_BACK } from "../../../crds/index.ts";
+import { CLUSTER_NODES, type ClusterNodeStatus } from "../../../crds/index.ts";
 import { classify } from "../../../lib/errors.ts";
 import { rfc3339 } from "../../../lib/kube/index.ts";
 import type { NodeCaches } from "../../caches.ts";
@@ -51,8 +51,7 @@ export class NodeReport {
   #epoch: number | undefined;
   #answers: Answers | undefined;
   #written: ClusterNodeStatus | undefined;
-  /** When the Cluster's StoreWentBack condition had last changed, as of `#written`. */
-  #restoredAt: string | undefined;
+  #isForgotten = false;
   #writing: Promise<void> = Promise.resolve();
   #capacity: { readonly at: number; readonly is: NodeFacts["capacity"] } | undefined;
 
@@ -91,14 +90,18 @@ export class NodeReport {
     const facts = { ...this.#facts(bootId), key: await key(), ...(await this.#findings()) };
     const status = nodeStatus(facts, before, self.metadata.generation ?? 0, rfc3339(clock.wallMs()));
     setLinkMetrics(this.#options.namespace, status.linkStatus);
-    // Rewrite even an unchanged status after an etcd restore, or if the ClusterNode has lost essential fields.
-    const restoredAt = findCondition(caches.cluster(), STORE_WENT_BACK)?.lastTransitionTime;
+    // Rewrite even an unchanged status if the ClusterNode has lost essential fields.
     const isThere = isDeepStrictEqual(essentials(self.status), essentials(status));
-    if (isThere && restoredAt === this.#restoredAt && isDeepStrictEqual(status, this.#written)) return;
+    if (isThere && !this.#isForgotten && isDeepStrictEqual(status, this.#written)) return;
     await writeStatus({ client, node }, CLUSTER_NODES, self, status);
     this.#written = status;
-    this.#restoredAt = restoredAt;
+    this.#isForgotten = false;
     this.#options.onWritten(before, status);
+  }
+
+  /** Makes the next report write the status even if it is unchanged. */
+  forgetWrites(): void {
+    this.#isForgotten = true;
   }
 
   /** The guests and disks already on this host, which a newly created Cluster or an unbound Guest could adopt. */

@@ -24,9 +24,9 @@ export function notReleased(device: string): GuestFault {
   return { reason: "DeviceNotReleased", message: `waiting for the guest to release ${device}. ${remedy}` };
 }
 
-/** The fault for a device that the Guest's spec lacks, but that stays plugged in because etcd was restored. */
+/** The fault for a device that the Guest's spec lacks, but that stays plugged in because the spec is outdated. */
 export function keptAfterRestore(device: string): GuestFault {
   return notChanged(
-    `${device} is not removed: etcd was restored, and the Guest's spec may be from before it was added`,
+    `${device} is not removed: the Guest's spec is older than one that it has run with, and may be from before it was added`,
   );
 }

@@ -176,7 +176,7 @@ export interface ReconcileOptions {
   readonly image: (name: string) => Promise<string>;
   /** Whether to reset a crashed machine (QMP `system_reset`) instead of killing it. Set if HA would not restart it. */
   readonly resetsFailed: boolean;
-  /** Keep network interfaces that the Guest's spec lacks, because an etcd restore may have reverted the spec. */
+  /** Keep network interfaces that the Guest's spec lacks, because the spec is outdated. */
   readonly keepsDevices?: boolean;
 }
 

@@ -1,9 +1,7 @@
 import {
-  type Cluster,
   type DiskRemoval,
   type Guest,
   type GuestVolumeStatus,
-  isSettlingRestore,
   MAX_UIDS,
   templateRecord,
   volumesOf,
@@ -26,7 +24,7 @@ export interface HostGuestRecord {
   readonly volumes?: readonly GuestVolumeStatus[];
   /** The GuestTemplate as it was applied to the guest, so that a recreated Guest gets the same spec. */
   readonly template?: string;
-  /** The Guest's highest `metadata.generation` since its last start here. A lower one reveals an etcd restore. */
+  /** The Guest's highest `metadata.generation` since its last start here. */
   readonly generation?: number;
 }
 
@@ -179,7 +177,7 @@ export class GuestRecords {
 
   /**
    * Returns the Guest with the volumes and hardware from this host's records merged into its status. Guest.status alone
-   * may be empty because the Guest was recreated, or outdated because etcd was restored.
+   * may be outdated, or empty because the Guest was recreated.
    * @param runs whether the guest runs on this host. If so, the host's volume list overrides Guest.status
    */
   async complete(guest: Guest, runs: boolean): Promise<Guest> {
@@ -198,12 +196,8 @@ export class GuestRecords {
     return hardware === undefined ? known : { ...known, status: { ...known.status, hardware } };
   }
 
-  /**
-   * Whether devices that the Guest's spec lacks must stay plugged in. After an etcd restore, the spec may be from
-   * before they were added, so their absence is no request to remove them.
-   */
-  async keepsDevices(guest: Guest, cluster: Cluster | undefined): Promise<boolean> {
-    if (isSettlingRestore(cluster)) return true;
+  /** Whether the Guest's spec is older than one that the guest has run with, so that it may lack devices by mistake. */
+  async isSpecOutdated(guest: Guest): Promise<boolean> {
     return (guest.metadata.generation ?? 0) < (await this.#generation(guest));
   }
 

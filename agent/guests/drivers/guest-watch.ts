@@ -39,8 +39,8 @@ export interface GuestWatchOptions extends GuestPollOptions, Pick<NodeContext, "
   readonly renewedAt: () => number | undefined;
   /** The highest run number (count of starts) recorded on the guest's local disks. */
   readonly runOnDisks: (guest: Guest) => number;
-  /** Whether this agent has yet to rule out an etcd restore. */
-  readonly mayBeRestored: () => boolean;
+  /** Whether the Guests may be outdated. */
+  readonly areInDoubt: () => boolean;
   /** The highest run number that an etcd restore may have erased without this host's knowledge. */
   readonly skippedRun: () => number;
   /** Whether HA is about to start the guest, or keeps it running. */
@@ -161,12 +161,12 @@ export class GuestWatch extends GuestPoll {
    * outside the agent or by an earlier release, or Guest.status was lost.
    */
   #run(guest: Guest, running: boolean, startedAt: string | undefined): RunStatus {
-    const { node, mayBeRestored, runOnDisks } = this.#options;
+    const { node, areInDoubt, runOnDisks } = this.#options;
     const { run, lastNodeName, startTime, state, volumes = [] } = guest.status ?? {};
     const isCounted = volumes.length > 0 && !this.#options.migrations.has(guest.metadata.name);
     const onDisks = runOnDisks(guest);
     // An etcd restore can hide that a stopped guest has run elsewhere. A new run would make these disks the newest.
-    const mayHaveLeft = !running && (lastNodeName !== node || mayBeRestored() || onDisks > (run?.number ?? 0));
+    const mayHaveLeft = !running && (lastNodeName !== node || areInDoubt() || onDisks > (run?.number ?? 0));
     if (!isCounted || mayHaveLeft) return run === undefined ? {} : { run };
     const number = currentRun(guest) ?? 0;
     const hasBegun = state === "Stopped" || (state !== "Running" && startedAt !== startTime);

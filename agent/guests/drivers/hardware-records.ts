@@ -33,8 +33,8 @@ export class HardwareRecords {
   }
 
   /**
-   * A machine's virtual hardware: the newer of this host's record and `Guest.status.hardware`, which may be lost, or
-   * reverted by an etcd restore. Undefined before the first start, and for containers and services.
+   * A machine's virtual hardware: the newer of this host's record and `Guest.status.hardware`, which may be lost or
+   * outdated. Undefined before the first start, and for containers and services.
    */
   async of(guest: Guest): Promise<GuestHardware | undefined> {
     if (guest.spec.machine === undefined) return undefined;

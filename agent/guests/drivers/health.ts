@@ -21,7 +21,7 @@ export interface GuestHealthOptions extends Pick<NodeContext, "namespace" | "clo
   readonly guestRecords: Pick<GuestRecords, "complete" | "hardware">;
   /** Hot-plugs volumes; see `HotVolumes.change`. */
   readonly volumes: { change(guest: string, changes: VolumeChanges): Promise<GuestFault | undefined> };
-  /** Whether to keep devices that the Guest's spec lacks, because an etcd restore may have reverted the spec. */
+  /** Whether to keep devices that the Guest's spec lacks, because the spec is outdated. */
   readonly keepsDevices: (guest: Guest) => Promise<boolean>;
   /** Whether HA restarts the guest when it exits. */
   readonly isKeptRunning: (guest: string) => boolean;

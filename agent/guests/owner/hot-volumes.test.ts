@@ -126,7 +126,7 @@ test("a volume is not removed for a spec that is older than one that the guest h
   const { detached, change } = running(host);
   await change(5, ["root", "data"]);
   const { obstacle, entry } = await change(4, ["root"]);
-  assert.match(obstacle.message, /"data" is not removed: etcd was restored/);
+  assert.match(obstacle.message, /"data" is not removed: the Guest.s spec is older/);
   assert.deepEqual([detached, entry], [[], { name: "data" }]);
   await change(6, ["root"]);
   assert.deepEqual(detached, ["data"]);

@@ -82,7 +82,7 @@ export class HotVolumes {
     const known = await guestRecords.complete(shown, true);
     // Include all never-attached volumes: a live migration may have left one read-only, and it must become writable.
     const add = inSpec.filter((volume) => changes.add.includes(volume) || unusedVolumes(known).has(volume));
-    const kept = (await guestRecords.keepsDevices(shown, caches.cluster())) ? changes.attached : [];
+    const kept = (await guestRecords.isSpecOutdated(shown)) ? changes.attached : [];
     const wanted = [...inSpec, ...kept];
     const remove = changes.remove.filter((volume) => !wanted.includes(volume));
     const held = changes.remove.find((volume) => kept.includes(volume) && !inSpec.includes(volume));

@@ -2,7 +2,6 @@ import { type Guest, isNewestOn } from "../../../crds/index.ts";
 import { QuorateError } from "../../../lib/errors.ts";
 import { ConflictError } from "../../../lib/kube/index.ts";
 import type { Collaborators, ContextOf } from "../../context.ts";
-import type { RequestGuard } from "../../ha/ledger/index.ts";
 import type { GuestLocks, Holder } from "../../runtime/index.ts";
 import {
   type GuestDefinition,
@@ -16,7 +15,6 @@ import type { StartDisksOptions } from "./start-disks.ts";
 
 export interface StoppedGuestsOptions extends Omit<StartDisksOptions, "drivers"> {
   readonly drivers: Pick<Guests, "states">;
-  readonly requests: RequestGuard;
   readonly locks: GuestLocks;
   readonly guestRecords: GuestRecords;
   /** Records in Guest.status that this node has the newest disks. Returns the run number; a new one if `changes`. */
@@ -32,7 +30,7 @@ const CACHE_MS = 1_000;
 
 /** A request to replace a guest's disks. */
 interface Replacement extends Pick<Holder, "name" | "isRepair"> {
-  /** Reads the request again once an etcd restore is ruled out. @throws QuorateError if it was withdrawn */
+  /** Reads the request again under the guest's lock. @throws QuorateError if it was withdrawn */
   readonly confirm?: () => Promise<void>;
 }
 
@@ -87,7 +85,6 @@ export function stoppedGuests(
     whileStopped: async (name, { confirm, ...restore }, work, signal) => {
       // Refuse a running guest before locking it, because taking the lock aborts the guest's replication run.
       await requireStopped(name);
-      await options.requests.untilSettled(name, signal);
       using _lock = await locks.acquire(name, { ...restore, operation: "Restore", timeoutMs: LOCK_WITHIN_MS }, signal);
       await requireStopped(name);
       await confirm?.();

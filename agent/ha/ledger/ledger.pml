@@ -34,6 +34,7 @@
  *   NO_SWITCH     only starts wait for other agents (with REQUEST)
  *   NO_WITHDRAWAL recovery leaves open requests alone (with REQUEST)
  *   STALE_READ    a request that was read before the barrier rose is executed after it has lifted (with REQUEST)
+ *   TRUSTS_RING   a host that shared a ring with this one is not awaited, even if it reports the restore (with REQUEST)
  *   NO_WITNESSES  the assumption: half of the hosts have stored the last fact before the restore.
  *                 Of two hosts, one that stays up or outlives the other remembers a renewal since the backup
  */
@@ -68,10 +69,9 @@ byte vacant, savedVacant;       /* was absent and ran nothing, and has not acqui
 #ifdef REQUEST
 bool requested = true;          /* in etcd: the request is open */
 byte revived;                   /* has read the request from the restored objects */
-#define fact() skip
-#else
-inline fact() { if :: phase == Saved -> lacks = true; knows = 0 :: else fi }
 #endif
+
+inline fact() { if :: phase == Saved -> lacks = true; knows = 0 :: else fi }
 
 inline store() {
 #ifndef NO_COUNT
@@ -117,7 +117,12 @@ inline settle() {
 /* The agent's Lease is as it left it. */
 #define acts ((began & me) && quorate && !(flagged & me) && !(phase == Restored && (counted & me)))
 #define witnesses (heard[_pid] & ~flagged | me)
-#define awaited (ALL & ~witnesses & (met & me -> up : up | ~absent[_pid]))
+#ifdef TRUSTS_RING
+#define hasMet (met & me)
+#else
+#define hasMet ((met & me) && !(flagged & ~me))
+#endif
+#define awaited (ALL & ~witnesses & (hasMet -> up : up | ~absent[_pid]))
 #ifdef NO_MAJORITY
 #define verified true
 #else
@@ -130,7 +135,7 @@ inline settle() {
 #else
 #define passes (acts && (sure & me))
 #endif
-#if defined(NO_CLAIMS) || defined(DISKLESS) || defined(REQUEST)
+#if defined(NO_CLAIMS) || defined(DISKLESS)
 #define claimed false
 #else
 #define claimed (phase == Restored && lacks && (claims | knows & me))
@@ -161,7 +166,7 @@ end:
        began = began & ~me; met = met & ~me; savedMet = savedMet & ~me }
   :: d_step { !(up & me) -> up = up | me }
 #ifdef REQUEST
-  :: d_step { acts && (sure & me) && phase == Saved && requested -> requested = false; lacks = true; knows = 0; renew() }
+  :: d_step { acts && (sure & me) && phase == Saved && requested -> requested = false; renew(); fact() }
   /* Only the first host executes the request. It reads nothing while the barrier is closed. */
   :: d_step { _pid == 0 && (began & me) && phase == Restored && lacks && requested && (passes || (sure & counted & me)) -> revived = me }
   :: d_step { (revived & me) && passes -> assert(confirmed) }
@@ -175,9 +180,10 @@ end:
        /* An agent stores a member long before that member has seen it renew. */
        if :: N == 2 && up == ALL -> absent[0] = 0; absent[1] = 0 :: else fi }
   :: d_step { acts && !(sure & me) && !(awaited & up) && areOff -> confirmed = true; sure = sure | me; heard[_pid] = 0 }
+#ifndef REQUEST
   :: d_step { acts && (sure & me) && bound == me && !(runs & me) && !(listed & ~me) && !claimed ->
        assert(!runs);
-#if !defined(DISKLESS) && !defined(REQUEST)
+#ifndef DISKLESS
        assert(confirmed || !(phase == Restored && lacks));
 #endif
        runs = me; renew(); fact() }
@@ -188,6 +194,7 @@ end:
   :: d_step { acts && !(bound & up) && 2 * size(reporters) >= N && !flagged && !(unguarded && !(vacant & bound)) ->
        listed = listed & ~bound; fenced = true }
   :: d_step { acts && fenced && !(flagged & up) -> fenced = false; bound = me }
+#endif
   /* The restore is settled once all members have reported. The binding follows the process. */
   :: d_step { (flagged & up & me) && quorate && !(up & ~heard[_pid]) && accounted -> heard[_pid] = 0; settle() }
   :: d_step { acts && flagged && !(flagged & up) && accounted -> settle() }

@@ -137,14 +137,24 @@ export class Ledger {
 
   /** Lease annotations: the next renewal count, and the ledger entries that are newer than their objects. */
   annotations(): Record<string, string> {
+    const claims = this.#claims();
+    const wasRestored = findCondition(this.#options.caches.cluster(), STORE_WENT_BACK) !== undefined;
+    const promotions = wasRestored ? erasedPromotions(this.#entries.values(), this.#mirrors.values()) : [];
+    const entries = format([...claims, ...promotions]);
+    return { [RENEWALS_ANNOTATION]: `${this.#header.renewals + 1}`, [LEDGER_ANNOTATION]: entries };
+  }
+
+  /** Whether any cached Guest lacks a run or a mirror that this host remembers. */
+  get isAhead(): boolean {
+    return this.#claims().length > 0;
+  }
+
+  #claims(): LedgerEntry[] {
     this.#enterGuests();
     const ahead = (guest: Guest) =>
       this.#entriesOf(guest).flatMap((entry) => (isBehindLedger(guest, [entry]) ? published(entry, guest) : []));
     this.#published ??= [...this.#guests.values()].flatMap(ahead);
-    const wasRestored = findCondition(this.#options.caches.cluster(), STORE_WENT_BACK) !== undefined;
-    const promotions = wasRestored ? erasedPromotions(this.#entries.values(), this.#mirrors.values()) : [];
-    const entries = format([...this.#published, ...promotions]);
-    return { [RENEWALS_ANNOTATION]: `${this.#header.renewals + 1}`, [LEDGER_ANNOTATION]: entries };
+    return this.#published;
   }
 
   /** Records the renewal count of this node's freshly read or written Lease. @returns whether the count went back */

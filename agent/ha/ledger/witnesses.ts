@@ -103,12 +103,12 @@ export class Witnesses {
     return [...new Set([...members, ...mayKnowMore])].filter((node) => !confirming.has(node));
   }
 
-  /** Whether the node went down before this host did, or shared a corosync ring with it during the check. */
-  #knowsNoMore({ node: name, ringId }: WitnessReport): boolean {
+  /** Whether the node went down before this host did, or shared a ring with it during the check and reported no restore. */
+  #knowsNoMore({ node: name, ringId, reportsRestore }: WitnessReport): boolean {
     const { caches, ledger } = this.#options;
     const exists = caches.nodes().some(({ metadata }) => metadata.name === name);
     if (!exists || ledger.verification.absent?.includes(name) !== false) return true;
-    return ringId !== undefined && ringId === this.#rings.get(name);
+    return !reportsRestore && ringId !== undefined && ringId === this.#rings.get(name);
   }
 
   /** Whether a user has run `kubectl quorate confirm-off` for the node, or set `spec.quorumOverride` during the check. */

@@ -23,7 +23,7 @@ interface LrmAccess {
   readonly attempt: (what: string, effort: () => Promise<boolean>) => Promise<boolean>;
   /** Called when the time between two renewals of the node's Lease has exceeded the Lease's duration. */
   readonly onGap: () => void;
-  /** Whether the caches were reloaded since the last gap. A reload also restarts the check for an etcd restore. */
+  /** Whether the caches were reloaded since the last gap. */
   readonly isListed: () => boolean;
 }
 
@@ -88,11 +88,14 @@ export class Heartbeat {
     return { ...(await this.#options.observe()), observedAt };
   }
 
+  get isVerified(): boolean {
+    return this.#options.isVerified() && this.#lrm.isListed() && !this.#isGap(this.#options.clock.elapsedMs());
+  }
+
   beat(inputs: Observed): Beat {
     return {
       vacated: this.#lrm.end.barred,
-      isVerified: () =>
-        this.#options.isVerified() && this.#lrm.isListed() && !this.#isGap(this.#options.clock.elapsedMs()),
+      isVerified: () => this.isVerified,
       annotations: () => ({
         [MEMBERSHIP_ANNOTATION]: reportLater(inputs.membership, this.#options.clock.elapsedMs() - inputs.observedAt),
         [MODE_ANNOTATION]: this.mode,

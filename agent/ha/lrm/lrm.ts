@@ -50,6 +50,11 @@ export class Lrm {
     return this.#state;
   }
 
+  /** Whether the Lease is held without a gap, a restore is ruled out, and the caches were reloaded since. */
+  get isCurrent(): boolean {
+    return this.#heartbeat.isVerified;
+  }
+
   /** Whether the orderly shutdown is complete, so that no HA guest needs this agent. */
   get exited(): boolean {
     return this.#end.isOver;

@@ -174,10 +174,8 @@ export class NodeLrm {
     return holder === "self" ? renewedAt : undefined;
   }
 
-  /** Whether this agent has yet to rule out an etcd restore, or has detected one that is not settled. */
-  get mayBeRestored(): boolean {
-    const { readAt, wentBackSince } = this.#lease.observation;
-    return readAt === undefined || wentBackSince !== undefined || !this.#witnesses.isVerified;
+  get isCurrent(): boolean {
+    return this.#lrm.isCurrent;
   }
 
   /** Whether every guest in the host's boot order has had its turn. */

@@ -71,11 +71,6 @@ export async function takeSnapshot(parts: BackupParts, backup: Backup, signal: A
 async function lockSettled(parts: BackupParts, backup: Backup, signal: AbortSignal) {
   const { caches, clock, locks, node } = parts;
   const { guestName } = backup.spec;
-  // A backup of outdated disks would count as the newest, and retention would remove better ones.
-  if (parts.mayBeOutdated(guestName))
-    await parts.requests.untilSettled(guestName, signal).catch((error: unknown) => {
-      throw new QuorateError("Locked", classify(error).message);
-    });
   const hasArrived = () => (caches.guest(guestName)?.status?.lastNodeName ?? node) === node;
   for (const untilMs = clock.elapsedMs() + ARRIVAL_MS; !hasArrived() && clock.elapsedMs() <= untilMs;)
     await clock.sleep(1_000, signal);

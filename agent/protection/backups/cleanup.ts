@@ -10,7 +10,7 @@ import {
   isUnverified,
   pastMs,
 } from "../../../crds/index.ts";
-import { classify, QuorateError } from "../../../lib/errors.ts";
+import { classify } from "../../../lib/errors.ts";
 import { execute, remove, rfc3339 } from "../../../lib/kube/index.ts";
 import { expiryTimeMs } from "../../../lib/remote-clock.ts";
 import { patchStatus } from "../../runtime/index.ts";
@@ -38,8 +38,6 @@ export async function cleanUp(
     return setCondition(parts, store, { type: "Pruned", status: "Unknown", reason: "AppendOnly", message });
   }
   const isPaused = isDamaged(store) || isUnverified(store);
-  // An etcd restore can revive a request to discard a backup, or a shorter retention.
-  if (!(await parts.requests.isSettled())) throw new QuorateError("StoreLocked", "etcd may have been restored");
   const objects = await objectsOf(parts, store);
   const ids = await unwantedIds(parts, store, { stored, objects, isPaused });
   const { lastPruneTime, lastPruneAttemptTime } = store.status ?? {};

@@ -85,9 +85,6 @@ export class NodeBackups {
     this.#stores = cache(BACKUP_STORES);
     this.#backups = cache(BACKUPS, { labelSelector: `${BACKUP_IN_USE_LABEL}=true` });
     this.#restores = cache(RESTORES);
-    // A store's request changes with the set of discarded Backups, which this agent does not cache.
-    this.#parts.requests.track(this.#stores, ({ status }) => status?.request ?? false);
-    this.#parts.requests.track(this.#restores, ({ spec, status }) => spec.inPlace && !status?.completionTime);
   }
 
   async run(signal: AbortSignal): Promise<void> {
@@ -202,7 +199,7 @@ export class NodeBackups {
     const inUse = Map.groupBy(this.#backups.list(), ({ spec }) => spec.guestName);
     return this.#guestsHere().map((guest) => {
       const uids = (inUse.get(guest.metadata.name) ?? []).map(({ metadata }) => metadata.uid);
-      // An etcd restore can leave the status without its disks until the guest is reported again.
+      // A Guest that has lost its status lists no disks until it is reported again.
       const fingerprint = [guest.status?.volumes?.length, ...uids].join();
       return [releaseKey(guest), { fingerprint, work: () => releaseSnapshots(this.#parts, guest) }];
     });

@@ -35,8 +35,6 @@ export interface BackupParts
     | "log"
     | "random"
     | "locks"
-    | "requests"
-    | "mayBeOutdated"
     | "stopped"
     | "drivers"
     | "finalSync"

@@ -10,7 +10,6 @@ import {
   isNewestOn,
   jobsByGuest,
   POLICY_LABEL,
-  requestsRollback,
   volumesOf,
 } from "../../../crds/index.ts";
 import { classify, QuorateError } from "../../../lib/errors.ts";
@@ -60,7 +59,6 @@ export class GuestSnapshots {
     this.#parts = parts;
     this.#records = new SnapshotRecords(host, namespace);
     this.#watched = watchOf(parts, GUEST_SNAPSHOTS, { name: "agent-snapshots" });
-    parts.requests.track(this.#watched, requestsRollback);
     this.#watched.subscribe((key) => {
       const object = this.#watched.get(key);
       const set = object?.status?.snapshotName;
@@ -258,9 +256,6 @@ export class GuestSnapshots {
     const { drivers, locks, namespace, node, sets, stopped, storages } = this.#parts;
     const { guest } = pass;
     const { name } = guest.metadata;
-    // A snapshot of outdated disks would count as the newest, and retention would remove better ones.
-    if (this.#parts.mayBeOutdated(name))
-      throw new QuorateError("Locked", `${node} cannot rule out an etcd restore yet; it is retried`);
     if (object.metadata.annotations?.[FOUND_ANNOTATION] !== undefined)
       throw new QuorateError("DataMissing", `the snapshot of this object is not on ${node}; delete the object`);
     const shared = volumesOf(guest).find(({ storageName }) => storages.of(storageName)?.shared === true);
@@ -315,7 +310,6 @@ export class GuestSnapshots {
   async #recreate({ guest, sets, objects }: Pass): Promise<void> {
     const { client, namespace, node } = this.#parts;
     const guestName = guest.metadata.name;
-    let isSettled: boolean | undefined;
     for (const { name: set } of sets) {
       const record = this.#records.get(set);
       const isNamed = ({ metadata, status }: GuestSnapshot) =>
@@ -323,11 +317,6 @@ export class GuestSnapshots {
           ? metadata.annotations?.[FOUND_ANNOTATION] === set || metadata.name === record?.name
           : status.snapshotName === set;
       if (vmidOfSet(set) === undefined || objects.some(isNamed) || !isKept(record)) continue;
-      // Until an etcd restore is on record, a restored policy would apply its former retention to the object.
-      if (record?.policy !== undefined) {
-        isSettled ??= await this.#parts.requests.isSettled();
-        if (!isSettled) continue;
-      }
       const isFree = record !== undefined && this.#watched.get(`${namespace}/${record.name}`) === undefined;
       const metadata = {
         namespace,
@@ -338,8 +327,6 @@ export class GuestSnapshots {
       const spec = { guestName, ...(record?.description !== undefined && { description: record.description }) };
       await client.create(GUEST_SNAPSHOTS, { metadata, spec }, { fieldManager: agentManager(node) });
     }
-    if (isSettled === false)
-      throw new QuorateError("Locked", "GuestSnapshots of policies are recreated once an etcd restore is ruled out");
   }
 }
 

@@ -83,7 +83,6 @@ describe("a moved volume", { skip: btrfsMissing() }, () => {
       ...site.parts,
       caches: { ...site.parts.caches, subscribe, self, readable: true },
       inventory: { disksOf: () => [], subscribe: () => {} },
-      mayBeOutdated: () => false,
       stopped: { isAtRest: async () => true, whileStopped: (_guest, _holder, work) => work() },
     };
     running = new GuestSnapshots(parts).run(signal);

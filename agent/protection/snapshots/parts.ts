@@ -1,7 +1,6 @@
 import type { DiskReport, Guest, ReplicationJob } from "../../../crds/index.ts";
 import type { NodeContext } from "../../context.ts";
 import type { Guests } from "../../guests/drivers/index.ts";
-import type { RequestGuard } from "../../ha/ledger/index.ts";
 import type { Holder } from "../../runtime/index.ts";
 import type { Storages } from "../../storage/drivers/index.ts";
 import type { ConsistentSets } from "./sets.ts";
@@ -19,9 +18,6 @@ export interface SnapshotParts
   };
   readonly storages: Pick<Storages, "of" | "localVolumes">;
   readonly inventory: { disksOf(guest: Guest): readonly DiskReport[]; subscribe(onChange: () => void): void };
-  readonly requests: RequestGuard;
-  /** See `NodeReplication.mayBeOutdated`. */
-  readonly mayBeOutdated: (guest: string) => boolean;
   readonly sets: ConsistentSets;
   readonly drivers: Pick<Guests, "quiesce">;
   /** See `NodeReplication.finalSync`. A stopped guest's disks would otherwise wait for the next scheduled run. */

@@ -27,7 +27,7 @@ import { Removals } from "./removal.ts";
 export interface JobRunnerOptions extends JobExecutorOptions {
   readonly slots: TransferSlots;
   /** Whether the guest's due jobs must wait. A final sync does not. */
-  readonly mayBeOutdated?: (guest: string) => boolean;
+  readonly isHeld?: (guest: string) => boolean;
 }
 
 const queued = gauge(
@@ -97,7 +97,7 @@ export class JobRunner {
       }
       if (isRunning) continue;
       if (describesOtherTarget(job) && this.#isOurs(job)) this.#tasks.start(name, "", () => this.#correct(job));
-      else if (this.#isDue(job) && !this.#options.mayBeOutdated?.(job.spec.guestName)) due.push(job);
+      else if (this.#isDue(job) && !this.#options.isHeld?.(job.spec.guestName)) due.push(job);
     }
     const { locks, slots, namespace } = this.#options;
     let waiting = 0;

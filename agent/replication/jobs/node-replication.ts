@@ -2,23 +2,23 @@ import {
   type Guest,
   isActiveJob,
   isNewestOn,
-  isSettlingRestore,
   jobsByGuest,
   MIGRATIONS,
   type Migration,
   pendingVolumes,
   RECOVERY_POINTS,
+  REPLICATION_JOBS,
   type ReplicationJob,
   requestsCopyRemoval,
   uidsOf,
 } from "../../../crds/index.ts";
 import { QuorateError } from "../../../lib/errors.ts";
-import type { WatchCache } from "../../../lib/kube/index.ts";
+import type { KubeApi, WatchCache } from "../../../lib/kube/index.ts";
 import { RecentMap } from "../../../lib/recent-map.ts";
 import { Identity } from "../../cluster/identity/index.ts";
 import type { Collaborators, ContextOf, NodeContext } from "../../context.ts";
 import { type Guests, type GuestWatch, guestDefinition, vmidOf } from "../../guests/drivers/index.ts";
-import type { Ledger, RequestGuard } from "../../ha/ledger/index.ts";
+import type { Ledger } from "../../ha/ledger/index.ts";
 import type { ChannelHandler } from "../../peer/index.ts";
 import { type TransferSlots, watchOf } from "../../runtime/index.ts";
 import { jobVmid } from "../../storage/drivers/index.ts";
@@ -36,8 +36,10 @@ import { withoutPause } from "./without-pause.ts";
 
 export interface NodeReplicationOptions extends NodeContext {
   readonly ledger: Pick<Ledger, "knowsLaterRun" | "isNewBoot">;
-  readonly mayBeRestored: () => boolean;
-  readonly requests: RequestGuard;
+  /** Whether the scheduled runs of the guest must wait. */
+  readonly isHeld: (guest: string) => boolean;
+  /** Reads the requests to remove copies. */
+  readonly requests: Pick<KubeApi, "get">;
   /** Whether the host is shutting down. */
   readonly goesDown: () => boolean;
   readonly drivers: Guests;
@@ -83,7 +85,7 @@ export class NodeReplication {
   readonly #reverseReplication: ReverseReplication;
   /** By guest name: until when (monotonic time) replication avoids pausing a guest that has just migrated here. */
   readonly #sparedUntil = new RecentMap<string, number>();
-  /** By node: its last known endpoint. An etcd restore can erase that of an agent that still listens. */
+  /** By node: its last known endpoint. A ClusterNode can lose its status while its agent still listens. */
   readonly #endpoints = new RecentMap<string, { readonly address?: string; readonly port?: number } | undefined>();
   readonly #receiver: ReplicationReceiver;
 
@@ -131,29 +133,20 @@ export class NodeReplication {
       volumes: (guest) => storages.replicatedVolumes(guest),
       storage: (name) => storages.of(name),
       parts: (target, guest) => this.#parts(target, guest),
-      mayBeOutdated: (guest) => this.mayBeOutdated(guest),
-      isRemovalConfirmed: ({ metadata }) => requests.isSettled(metadata.deletionTimestamp),
+      isRemovalConfirmed: async ({ metadata }) => {
+        const job = await requests.get(REPLICATION_JOBS, metadata);
+        return job !== undefined && job.metadata.uid === metadata.uid && requestsCopyRemoval(job);
+      },
     });
-    requests.track(caches.watchedJobs, requestsCopyRemoval);
   }
 
   /** Starts the jobs that are due. */
   tick(signal: AbortSignal): void {
-    // Do not replicate from objects that an etcd restore reverted: they may name a node with old data as the source.
+    // Recreated objects may name a node with old data as the source.
     if (this.#options.caches.isAdopted()) this.#jobs.tick(signal);
   }
 
-  /**
-   * Whether an etcd restore may hide that a stopped guest has run elsewhere. A replication run would then date its old
-   * disks as current, and a failover would show no loss. A running guest's status may lack a volume until its report.
-   */
-  mayBeOutdated(guest: string): boolean {
-    const { caches, guests, mayBeRestored } = this.#options;
-    const isUnsettled = mayBeRestored() || isSettlingRestore(caches.cluster());
-    return isUnsettled && !(guests.running(guest) === true && guests.hasReported(guest));
-  }
-
-  /** Whether this boot has never ruled out an etcd restore. Unlike `mayBeOutdated`, false after an agent restart. */
+  /** Whether the host has booted, and has not heard the other hosts yet. */
   async isNewBoot(): Promise<boolean> {
     return this.#options.ledger.isNewBoot(await this.#options.host.bootId());
   }

@@ -51,7 +51,7 @@ export interface RemovalOptions extends Pick<NodeContext, "node" | "namespace" |
   readonly storage: (name: string) => StorageDriver | undefined;
   readonly parts: (target: string, guest: Guest) => Promise<{ readonly target: ReplicationTarget }>;
   readonly slots: TransferSlots;
-  /** Whether an etcd restore since the job's deletion is ruled out. The user may have cancelled the removal. */
+  /** Reads the job again, because the user may have cancelled the removal. */
   readonly isRemovalConfirmed: (job: ReplicationJob) => Promise<boolean>;
 }
 
@@ -128,7 +128,7 @@ export class Removals {
       // Fail on an unreachable node now: waiting for it under the guest's lock would block the guest's other jobs.
       for (const target of targets.filter((each) => each !== node && nodes().includes(each)))
         await (await parts(target, guest)).target.describe(volumes(guest));
-      if (!(await isRemovalConfirmed(job))) throw new QuorateError("Aborted", "an etcd restore is not ruled out");
+      if (!(await isRemovalConfirmed(job))) throw new QuorateError("Aborted", "the removal was cancelled");
       lock = await acquire("Removal");
       const now = this.#options.guest(job.spec.guestName);
       if (now?.status?.nodeName !== node || now.status.lastNodeName !== node) return;

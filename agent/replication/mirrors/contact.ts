@@ -45,7 +45,7 @@ export class Contact {
   }
 
   reconcile(peer: ClusterPeer): void {
-    const { clock, caches, guestOf, ledger, mayBeRestored } = this.#parts;
+    const { clock, caches, guestOf, ledger, barrier } = this.#parts;
     const mirrors = this.#parts.mirrors().filter(({ spec }) => spec.peerName === this.#peer);
     for (const mirror of mirrors) {
       const guest = guestOf(mirror);
@@ -55,7 +55,7 @@ export class Contact {
     const statements = JSON.stringify(
       mirrors.map((mirror) => {
         const statement = statementOf(mirror, caches.guest(mirror.metadata.name));
-        return [mirror.metadata.uid, mayBeRestored(), { ...statement, snapshotName: undefined, dataTime: undefined }];
+        return [mirror.metadata.uid, barrier.isOpen, { ...statement, snapshotName: undefined, dataTime: undefined }];
       }),
     );
     if (statements !== this.#lastStatements) for (const link of links) link.ask("changed").catch(() => undefined);
@@ -65,7 +65,7 @@ export class Contact {
       status?.vmid,
       !status?.peer,
     ]);
-    const needed = JSON.stringify([peer.metadata.generation, mayBeRestored(), unanswered]);
+    const needed = JSON.stringify([peer.metadata.generation, barrier.isOpen, unanswered]);
     if (needed !== this.#needed) this.askSoon();
     [this.#lastStatements, this.#needed] = [statements, needed];
     const link = links[this.#turn % links.length];

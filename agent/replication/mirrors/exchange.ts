@@ -7,8 +7,6 @@ import {
   findCondition,
   GUEST_MIRRORS,
   type GuestMirror,
-  isSettlingRestore,
-  nodeLeaseName,
   type PeerStatement,
   PROMOTIONS,
   STORE_WENT_BACK,
@@ -17,7 +15,7 @@ import {
   uidsOf,
 } from "../../../crds/index.ts";
 import { classify, QuorateError } from "../../../lib/errors.ts";
-import { ConflictError, create, execute, LEASES, rfc3339 } from "../../../lib/kube/index.ts";
+import { ConflictError, create, execute, rfc3339 } from "../../../lib/kube/index.ts";
 import { RemoteClock } from "../../../lib/remote-clock.ts";
 import { type GuestReport, pollRequest, pollResponse } from "../../peer/index.ts";
 import { type Of, patchStatus } from "../../runtime/index.ts";
@@ -55,14 +53,16 @@ export class Exchange {
 
   /** Answers a peer's poll with this site's GuestMirror states. Bypasses the cache, so none predates the request. */
   async answer(body: unknown): Promise<Of<typeof pollResponse>> {
-    const { client, namespace, caches, clock } = this.#parts;
+    const { barrier, client, namespace, caches, clock } = this.#parts;
     const asked = pollRequest(body, "question");
     const known = new Set(asked.known);
-    // List Promotions before GuestMirrors, so that a promotion that takes effect in between is not missed.
-    const { items: promotions } = await client.list(PROMOTIONS, { namespace });
-    const { items } = await client.list(GUEST_MIRRORS, { namespace });
+    const { result, isVouched } = await barrier.vouchFor(async () => ({
+      // List Promotions before GuestMirrors, so that a promotion that takes effect in between is not missed.
+      promotions: (await client.list(PROMOTIONS, { namespace })).items,
+      items: (await client.list(GUEST_MIRRORS, { namespace })).items,
+    }));
+    const { promotions, items } = result;
     const hasStandby = items.some(({ status }) => status?.role === "Standby");
-    const isRestored = hasStandby && (await this.#isRestored());
     const epochs = hasStandby ? await primaryEpochs(this.#parts) : undefined;
     let bytes = 0;
     const guests = this.#ofPeer(items).map((mirror): GuestReport => {
@@ -72,7 +72,7 @@ export class Exchange {
       if (statement === undefined) return about;
       // Omit a standby's phase while an unplanned Promotion is pending, or an etcd restore may hide one. A primary site
       // that returns from an outage would take the phase as proof that this site is the standby, and start the guest.
-      if (awaitsUnplannedPromotion(mirror, promotions) || (statement.role === "Standby" && isRestored))
+      if (awaitsUnplannedPromotion(mirror, promotions) || (statement.role === "Standby" && !isVouched))
         delete statement.phase;
       // A primary becomes the standby in a higher epoch. Otherwise an etcd restore has erased its promotion, and the
       // newest data may be on a host that is off.
@@ -128,7 +128,7 @@ export class Exchange {
       else await this.#record(mirror, running.includes(spec.id)).catch(failed(metadata.name));
     }
     // A new GuestMirror looks for existing disks in the DiskInventories, which are outdated after an etcd restore.
-    let remaining = this.#parts.mayBeRestored() ? 0 : MOST_GUESTS - before.length;
+    let remaining = this.#parts.barrier.isOpen ? MOST_GUESTS - before.length : 0;
     for (const one of this.#lastReports.values()) {
       if (before.some(({ metadata }) => metadata.name === one.name)) continue;
       if (one.statement?.role !== "Primary" && !this.#wasErased(one)) continue;
@@ -150,13 +150,6 @@ export class Exchange {
     await Promise.any(links.map((link) => link.ask("changed")));
     for (const mirror of unanswered)
       await patchStatus(this.#parts, GUEST_MIRRORS, mirror, { peerAlive: mirror.status?.contactRequest });
-  }
-
-  /** Whether the objects just read may be from an etcd backup. The next Lease renewal would detect that too late. */
-  async #isRestored(): Promise<boolean> {
-    const { client, namespace, node, caches, ledger, mayBeRestored } = this.#parts;
-    const isBehind = await ledger.isLeaseRestored(() => client.get(LEASES, { namespace, name: nodeLeaseName(node) }));
-    return isBehind || mayBeRestored() || isSettlingRestore(caches.cluster());
   }
 
   async #record(mirror: GuestMirror, runsWithoutRecord: boolean): Promise<void> {

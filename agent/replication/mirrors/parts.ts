@@ -2,7 +2,7 @@ import type { ClusterPeer, Guest, GuestMirror } from "../../../crds/index.ts";
 import type { NodeCaches } from "../../caches.ts";
 import type { NodeContext } from "../../context.ts";
 import type { Guests } from "../../guests/drivers/index.ts";
-import type { Ledger } from "../../ha/ledger/index.ts";
+import type { Barrier, Ledger } from "../../ha/ledger/index.ts";
 import type { TransferSlots } from "../../runtime/index.ts";
 import type { Storages } from "../../storage/drivers/index.ts";
 import type { Inventory } from "../../storage/inventory/index.ts";
@@ -13,7 +13,6 @@ export interface MirrorOptions
   readonly caches: Pick<NodeCaches, "claimant" | "cluster" | "isAdopted" | "guest" | "guests" | "self" | "subscribe">;
   readonly ledger: Pick<
     Ledger,
-    | "isLeaseRestored"
     | "isMirrorDeleted"
     | "lastRunOfMirror"
     | "mirrorIdOf"
@@ -22,8 +21,9 @@ export interface MirrorOptions
     | "recordPrimary"
     | "withoutSpentReleases"
   >;
-  /** Whether the objects may be from an etcd backup, and not yet corrected. */
-  readonly mayBeRestored: () => boolean;
+  readonly barrier: Pick<Barrier, "isOpen" | "vouchFor">;
+  /** Whether the scheduled runs of the guest must wait. */
+  readonly isHeld: (guest: string) => boolean;
   readonly inventory: Pick<Inventory, "disks" | "hasPromotedDisks">;
   readonly storages: Pick<Storages, "of" | "localVolumes" | "replicatedVolumes">;
   readonly stops: { stop(guest: Guest, signal: AbortSignal): Promise<void>; force(guest: string): void };

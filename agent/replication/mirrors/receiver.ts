@@ -145,7 +145,7 @@ export class Receiver {
       );
     // A copy with a new run number would outrank the disks of a promotion that an etcd restore has erased.
     const { isNew } = this.#runFor(sender, mirror, states);
-    const epochs = isNew ? await primaryEpochs(this.#parts, this.#parts.mayBeRestored()) : undefined;
+    const epochs = isNew ? await primaryEpochs(this.#parts, !this.#parts.barrier.isOpen) : undefined;
     const promoted = epochs?.get(id) ?? 0;
     if (promoted <= epoch) return states;
     throw new QuorateError(

@@ -92,7 +92,7 @@ export class Sender {
 
   /** Starts the mirror runs that are due, and cancels obsolete ones, as after a change of epoch or receiving node. */
   reconcile(): void {
-    const { locks, replication, slots } = this.#parts;
+    const { locks, slots } = this.#parts;
     const ours = this.#parts.mirrors().flatMap((mirror) => {
       const guest = this.#parts.guestOf(mirror);
       return guest !== undefined && this.#isSource(mirror, guest) ? { mirror, guest, name: mirror.metadata.name } : [];
@@ -125,7 +125,7 @@ export class Sender {
         this.#done.get(name)?.beganMs,
       ]);
       if (why === undefined || !slots.isFree(kind, target) || !this.#tasks.isDue(name, fingerprint)) continue;
-      if (!this.#last.has(name) && replication.mayBeOutdated(name)) continue;
+      if (!this.#last.has(name) && this.#parts.isHeld(name)) continue;
       if (kind === "Full" && locks.isHeld(name, "MigrationMemory")) continue;
       const lock = locks.tryAcquire(name, { operation: "Mirror" });
       if (lock === undefined) continue;
@@ -171,7 +171,7 @@ export class Sender {
     const { phase, epoch = 0, handover, settings, nextSyncTime, mirrorName } = status;
     const known = this.#done.get(metadata.name);
     const done = known?.uid === metadata.uid ? known : undefined;
-    // An etcd restore can erase the run from the status. The schedule advances only once the status has a run again.
+    // The status can lose the run. The schedule advances only once the status has a run again.
     const recent = done && clock.elapsedMs() - done.recordedMs < CACHE_LAG_MS ? done : undefined;
     const sent = recent?.sent ?? status.sent;
     if (phase === "Sending") return handover !== undefined && sent?.handover !== handover ? "Handover" : undefined;

@@ -19,7 +19,6 @@ import { type Clock, systemClock } from "../../../lib/clock.ts";
 import { QuorateError } from "../../../lib/errors.ts";
 import { KubeClient } from "../../../lib/kube/index.ts";
 import { type ControlPlane, whyNoControlPlane } from "../../../lib/kube/testing/control-plane/index.ts";
-import { NEVER_RESTORED } from "../../ha/ledger/testing/index.ts";
 import type { StorageDriver } from "../../storage/drivers/index.ts";
 import { btrfsMissing, startBtrfsHost, until } from "../../storage/drivers/testing/index.ts";
 import { openStorage } from "../../storage/drivers/testing/open-storage.ts";
@@ -115,7 +114,6 @@ describe("RecoveryPoints", { skip: whyNoControlPlane() ?? btrfsMissing() }, () =
         retainedMs: () => 0,
         rescanTriggers: () => "",
         finalSync: async () => void sent.push(await read(disk)),
-        requests: NEVER_RESTORED,
         stopped: {
           whileStopped: (_guest, _name, work) =>
             runs ? Promise.reject(new QuorateError("NotStopped", "it runs")) : work(),

@@ -7,7 +7,6 @@ import {
   RECOVERY_POINTS,
   type RecoveryPoint,
   type RecoveryPointLimits,
-  requestsPromotionOrDiscard,
   unfilledVolumes,
 } from "../../../crds/index.ts";
 import { classify, QuorateError } from "../../../lib/errors.ts";
@@ -15,7 +14,6 @@ import { type EventInput, type EventRecorder, execute, remove, type WatchCache }
 import { expiryTimeMs } from "../../../lib/remote-clock.ts";
 import type { NodeCaches } from "../../caches.ts";
 import type { Collaborators, ContextOf, NodeContext } from "../../context.ts";
-import type { RequestGuard } from "../../ha/ledger/index.ts";
 import { PATHS, Recheck, watchOf, writeStatus } from "../../runtime/index.ts";
 import type { VolumeState } from "../../storage/drivers/index.ts";
 import { compare } from "./compare.ts";
@@ -41,7 +39,6 @@ import {
 import { type PromoteParts, promote } from "./promote.ts";
 
 export interface RecoveryPointsOptions extends PromoteParts, Pick<NodeContext, "host" | "log"> {
-  readonly requests: RequestGuard;
   readonly events: Pick<EventRecorder, "event">;
   readonly caches: Pick<NodeCaches, "cluster" | "isAdopted" | "guests" | "jobs" | "readable" | "self">;
   /** Returns a value that changes whenever a recovery point may have been created. */
@@ -82,7 +79,6 @@ export class RecoveryPoints {
     this.#options = { ...context, ...collaborators };
     this.#again = new Recheck(context.clock, EVERY_MS);
     this.#watched = watchOf(context, RECOVERY_POINTS);
-    this.#options.requests.track(this.#watched, requestsPromotionOrDiscard);
   }
 
   /**
@@ -289,8 +285,6 @@ export class RecoveryPoints {
         "Aborted",
         "this object comes from a backup; delete it, and discard the one that its agent makes",
       );
-    if (!(await this.#options.requests.isSettled()))
-      throw new QuorateError("Locked", "it is kept until an etcd restore is ruled out");
     await this.#requireUnchanged(point);
     const reader = this.#readers().get(object.metadata.name);
     if (reader !== undefined)

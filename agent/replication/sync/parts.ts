@@ -1,8 +1,8 @@
 import { type Guest, pendingVolumes, stateVolumes, syncJobOf } from "../../../crds/index.ts";
+import type { KubeApi } from "../../../lib/kube/index.ts";
 import type { CorosyncObserver } from "../../cluster/corosync/index.ts";
 import type { NodeContext } from "../../context.ts";
 import type { Guests, GuestWatch } from "../../guests/drivers/index.ts";
-import type { RequestGuard } from "../../ha/ledger/index.ts";
 import type { SyncRequest } from "../../peer/index.ts";
 import type { GuestVolume } from "../../storage/drivers/index.ts";
 import { copyOnTarget, type NodeReplication } from "../jobs/index.ts";
@@ -14,7 +14,8 @@ export interface SyncParts extends NodeContext {
   readonly drivers: Guests;
   readonly guests: GuestWatch;
   readonly replication: NodeReplication;
-  readonly requests: RequestGuard;
+  /** Reads the requests to destroy disks. */
+  readonly requests: Pick<KubeApi, "get">;
   readonly syncCopies: SyncCopies;
   /** Publishes the state of this node's disks and copies in its DiskInventory object. */
   readonly report: () => Promise<void>;

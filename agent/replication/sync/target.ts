@@ -304,9 +304,10 @@ export class Target {
 
   /** Whether this node's `DiskInventory.spec.remove` lists the guest of this synchronous copy. */
   async #isRemoved({ volumes }: SyncCopy): Promise<boolean> {
-    const { client, namespace, node, requests } = this.#parts;
-    if (!(await requests.isSettled())) return false;
-    const { remove = [] } = (await client.get(DISK_INVENTORIES, { namespace, name: node }))?.spec ?? {};
+    const { namespace, node, requests } = this.#parts;
+    // A failed read must not keep the clones from being reported.
+    const inventory = await requests.get(DISK_INVENTORIES, { namespace, name: node }).catch(() => undefined);
+    const { remove = [] } = inventory?.spec ?? {};
     const first = (await this.#inspect(volumes)).find(({ exists }) => exists);
     return remove.some(({ vmid, uid }) => vmid === first?.id.vmid && uid === first.guest);
   }

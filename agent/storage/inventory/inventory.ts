@@ -8,21 +8,18 @@ import {
   type DiskReport,
   dataByNode,
   type Finding,
-  findCondition,
   type Guest,
   guestsByVmid,
   jobsByGuest,
   type LeftoverDisk,
   maxDataAgeOf,
   type NodeData,
-  requestsRemoval,
-  STORE_WENT_BACK,
   type StorageReport,
 } from "../../../crds/index.ts";
 import { classify, QuorateError } from "../../../lib/errors.ts";
-import { gauge, rfc3339, type WatchCache } from "../../../lib/kube/index.ts";
+import { gauge, type KubeApi, rfc3339, type WatchCache } from "../../../lib/kube/index.ts";
 import type { Collaborators, ContextOf, NodeContext } from "../../context.ts";
-import type { Ledger, RequestGuard } from "../../ha/ledger/index.ts";
+import type { Ledger } from "../../ha/ledger/index.ts";
 import { readJournal } from "../../protection/snapshots/index.ts";
 import { readHandover } from "../../replication/jobs/index.ts";
 import type { SyncCopies } from "../../replication/sync/index.ts";
@@ -34,7 +31,8 @@ import { StorageObserver } from "./storage-observer.ts";
 
 export interface InventoryOptions extends NodeContext {
   readonly ledger: Pick<Ledger, "mirrorIdOf">;
-  readonly requests: RequestGuard;
+  /** Reads the requests to destroy disks. */
+  readonly requests: Pick<KubeApi, "get">;
   readonly syncCopies: Pick<SyncCopies, "shownIn">;
   /** The number of corosync members that answer pings. */
   readonly members: () => number;
@@ -76,7 +74,6 @@ export class Inventory {
   #removeAt = -Infinity;
   #members = { count: 0, since: -Infinity };
   #written: DiskInventory | undefined;
-  #restoredAt: string | undefined;
   #disks: readonly DiskReport[] = [];
   #byVmid = new Map<number | undefined, readonly DiskReport[]>();
   #leftovers: readonly LeftoverDisk[] = [];
@@ -86,7 +83,6 @@ export class Inventory {
     this.#options = { ...context, ...collaborators };
     const fieldSelector = `metadata.name=${node}`;
     this.#object = watchOf(context, DISK_INVENTORIES, { name: "agent-inventory", fieldSelector });
-    collaborators.requests.track(this.#object, requestsRemoval);
     storages.onChange((change) => this.#changed(change));
   }
 
@@ -148,7 +144,6 @@ export class Inventory {
     this.#object.start().catch(() => undefined);
     const now = clock.elapsedMs();
     if (members() !== this.#members.count) this.#members = { count: members(), since: now };
-    this.#handleRestore();
     const isLate = this.#advanced.size > 0 && (now - this.#reportedAt >= ADVANCE_MS || this.#isAwaited(now));
     const isLost = this.#object.synced && this.#stored()?.status === undefined;
     if (this.#isUrgent || isLate || isLost || this.#local().some(({ observer }) => observer.isCheckDue))
@@ -192,11 +187,8 @@ export class Inventory {
     await this.#object.stop();
   }
 
-  /** Forces a rewrite of the DiskInventory after an etcd restore, which has reverted it. */
-  #handleRestore(): void {
-    const { lastTransitionTime } = findCondition(this.#options.caches.cluster(), STORE_WENT_BACK) ?? {};
-    if (lastTransitionTime === this.#restoredAt) return;
-    this.#restoredAt = lastTransitionTime;
+  /** Forces a rewrite of the DiskInventory. */
+  forgetWrites(): void {
     this.#written = undefined;
     this.#isUrgent = true;
   }

@@ -6,12 +6,12 @@ import {
   GUEST_MIRRORS,
   usersOfDisk,
 } from "../../../crds/index.ts";
+import type { KubeApi } from "../../../lib/kube/index.ts";
 import type { NodeCaches } from "../../caches.ts";
 import type { NodeContext } from "../../context.ts";
-import type { RequestGuard } from "../../ha/ledger/index.ts";
 
 interface RemovalParts extends Pick<NodeContext, "client" | "log" | "namespace" | "node" | "storages"> {
-  readonly requests: RequestGuard;
+  readonly requests: Pick<KubeApi, "get">;
   readonly caches: Pick<NodeCaches, "guests" | "readable">;
   /** Whether a guest with this vmid may have a process, or disk clones for synchronous replication, on this host. */
   readonly isInUse: (vmid: number) => Promise<boolean>;
@@ -59,8 +59,7 @@ async function hasUser(request: DiskRemoval, disks: readonly DiskReport[], parts
 }
 
 async function isConfirmed({ vmid, uid }: DiskRemoval, parts: RemovalParts): Promise<boolean> {
-  const { client, namespace, node, requests } = parts;
-  if (!(await requests.isSettled())) return false;
-  const inventory = await client.get(DISK_INVENTORIES, { namespace, name: node });
+  const { namespace, node, requests } = parts;
+  const inventory = await requests.get(DISK_INVENTORIES, { namespace, name: node });
   return inventory?.spec.remove?.some((each) => each.vmid === vmid && each.uid === uid) === true;
 }

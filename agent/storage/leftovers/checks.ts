@@ -11,7 +11,6 @@ import {
   holdersOfVolume,
   implicitResource,
   isRemovedVolume,
-  isSettlingRestore,
   MIGRATIONS,
   REPLICATION_JOBS,
   rankOf,
@@ -52,10 +51,8 @@ export async function isHeldElsewhere(context: NodeContext, guest: Guest, volume
 
 /** Why it is uncertain which nodes need the guest's disks. */
 export async function whyUnsettled(parts: LeftoverParts, guest: Guest): Promise<string | undefined> {
-  const { caches, client, namespace } = parts;
+  const { client, namespace } = parts;
   const { name } = guest.metadata;
-  if (parts.mayBeRestored() || isSettlingRestore(caches.cluster()))
-    return "etcd may have been restored; wait until that is settled";
   const { items } = await client.list(MIGRATIONS, { namespace });
   const { status } = (await client.get(HA_RESOURCES, { namespace, name })) ?? implicitResource(guest);
   const isMoving =
@@ -129,7 +126,7 @@ async function whyVolumeIsKept(parts: LeftoverParts, { guest, disk }: HeldDisk):
 async function isDetached(parts: LeftoverParts, guest: Guest, volume: string): Promise<boolean> {
   const { lastNodeName, unused, detached } = guest.status?.volumes?.find(({ name }) => name === volume) ?? {};
   if (lastNodeName === undefined && unused !== true) return false;
-  if (await parts.guestRecords.keepsDevices(guest, parts.caches.cluster())) return false;
+  if (await parts.guestRecords.isSpecOutdated(guest)) return false;
   const { details } = parts.health.of(guest);
   if (details?.volumes !== undefined) return !details.volumes.attached.includes(volume);
   return details !== undefined && detached !== true && guest.spec.machine?.hotPlug !== "Enabled";

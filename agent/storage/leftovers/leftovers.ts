@@ -18,7 +18,7 @@ const FORMER_TARGETS_MS = 20_000;
  * Lists this node's leftovers in its DiskInventory, destroys the requested ones, and retires expired copies.
  *
  * A request names a leftover by an ID that exists only in this agent's memory. The ID ends with the first attempt, and
- * when the disk changes or is needed again. A request that an etcd restore brings back therefore matches no other data.
+ * when the disk changes or is needed again. An outdated request therefore matches no other data.
  */
 export class Leftovers {
   readonly #parts: LeftoverParts;

@@ -25,7 +25,6 @@ function adopted(disks, wanted = "tank") {
     node: "n1",
     client: { get: async () => guest },
     guestRecords: { complete: async () => guest },
-    requests: { isSettled: async () => true },
     storages: { of: (name) => driverOf(disks[name]) },
     caches: { jobs: () => [], cluster: () => ({ spec: { storages } }) },
     inventory: { disks: [], disksOf: () => [] },

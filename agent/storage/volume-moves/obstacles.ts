@@ -5,12 +5,10 @@ import {
   type ClusterNode,
   type Guest,
   type HAResource,
-  isSettlingRestore,
   nodeOfDisk,
   pausesWithoutTarget,
   pendingVolumes,
   type ReplicationJob,
-  STORE_WENT_BACK,
   type VolumeMove,
   volumesOf,
   WOULD_WRITE_ALONE,
@@ -49,8 +47,6 @@ export function obstacleTo(moves: readonly VolumeMove[], view: MoveView): Obstac
   // disk on the new storage.
   const old = view.nodes.find(({ status }) => status?.agent !== undefined && status.agent.movesVolumes !== true);
   if (old !== undefined) return waiting(`the agent of ${old.metadata.name} is of an earlier release; upgrade it`);
-  if (isSettlingRestore(view.cluster))
-    return waiting(`etcd was restored; see the Cluster's condition ${STORE_WENT_BACK}`);
   if ((record?.targetNodeName ?? node) !== node) return waiting("the guest is being migrated");
   if (view.isRunning && pausesWithoutTarget(guest, view.jobs, view.cluster))
     return { reason: "WaitingForStop", message: `the move waits for a stop, because ${WOULD_WRITE_ALONE}` };

@@ -3,7 +3,6 @@ import { QuorateError } from "../../../lib/errors.ts";
 import type { NodeCaches } from "../../caches.ts";
 import type { NodeContext } from "../../context.ts";
 import type { GuestRecords, Guests, GuestWatch } from "../../guests/drivers/index.ts";
-import type { RequestGuard } from "../../ha/ledger/index.ts";
 import type { NodeReplication } from "../../replication/jobs/index.ts";
 import type { TransferSlots } from "../../runtime/index.ts";
 import type { StorageDriver, Storages, VolumeRef } from "../drivers/index.ts";
@@ -23,8 +22,7 @@ export interface MoveParts
   readonly guestRecords: GuestRecords;
   readonly inventory: Pick<Inventory, "disks" | "disksOf">;
   readonly slots: TransferSlots;
-  readonly replication: Pick<NodeReplication, "mayBeOutdated" | "requestRun" | "sendMoved">;
-  readonly requests: Pick<RequestGuard, "isSettled">;
+  readonly replication: Pick<NodeReplication, "requestRun" | "sendMoved">;
   readonly copier: DiskCopier;
   readonly moveReports: MoveReports;
   /** Called when a disk has become a recovery point, so that its RecoveryPoint object is created. */

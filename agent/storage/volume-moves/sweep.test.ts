@@ -35,7 +35,6 @@ test("a second storage with the same dataset is no target of a move, and is not 
     ...{
       client: { get: async () => guest },
       guestRecords: { complete: async () => guest },
-      requests: { isSettled: async () => true },
       storages: { of: driverOf },
     },
     ...{ caches: { cluster: () => cluster }, clock: { wallMs: () => 0 }, log: { info() {} }, onRetired() {} },

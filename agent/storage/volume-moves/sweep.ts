@@ -11,13 +11,12 @@ import {
   volumeMoves,
   volumesOf,
 } from "../../../crds/index.ts";
-import { QuorateError } from "../../../lib/errors.ts";
 import { onceForEach } from "../../../lib/memo.ts";
 import type { Stamp, VolumeState } from "../drivers/index.ts";
 import { areOnePlace } from "./obstacles.ts";
 import { adoptLeftover, type MoveParts, retire, storageInStatus } from "./parts.ts";
 
-/** The vmids with a volume on two storages. After an etcd restore, that may be the only trace of a storage move. */
+/** The vmids with a volume on two storages. If the Guest's status is outdated, that is the only trace of a storage move. */
 const doubledVmids = onceForEach((disks: readonly DiskReport[]): ReadonlySet<number | undefined> => {
   const held = disks.filter(({ role }) => role !== "Branch" && role !== "Missing");
   const volumes = Map.groupBy(held, ({ vmid, volume }) => `${vmid} ${volume}`);
@@ -42,9 +41,7 @@ export async function sweep(parts: MoveParts, { metadata: { name, uid } }: Guest
   const read = await client.get(GUESTS, { namespace, name });
   const [vmid, cluster] = [read?.status?.vmid, caches.cluster()];
   if (read === undefined || read.metadata.uid !== uid || uid === undefined || vmid === undefined || !cluster) return;
-  // A restored Guest names the former storages before the Cluster shows the restore.
-  if (!(await parts.requests.isSettled())) throw new QuorateError("Aborted", "an etcd restore is not ruled out");
-  // Add the storage moves that an etcd restore erased from the Guest's status, using this host's state file.
+  // This host's state file may have a storage move that the Guest's status lacks.
   const [guest, isOwner] = [await guestRecords.complete(read, false), read.status?.nodeName === node];
   const moves = possibleMoves(guest);
   // A recreated Guest has a new uid, so a disk that it left at a storage move's destination would count as another

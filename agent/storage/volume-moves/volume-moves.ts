@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from "node:util";
-import { findCondition, type Guest, STORE_WENT_BACK, volumeMoves } from "../../../crds/index.ts";
+import { type Guest, volumeMoves } from "../../../crds/index.ts";
 import { classify, QuorateError } from "../../../lib/errors.ts";
 import { ApiError, TaskRunner } from "../../../lib/kube/index.ts";
 import type { Collaborators, ContextOf } from "../../context.ts";
@@ -22,8 +22,6 @@ const AFTER_COPY = { baseMs: 20_000, maxMs: 3_600_000 };
 const OTHERWISE = { baseMs: 2_000, maxMs: 30_000 };
 /** Failures that are retried soon, as API errors are: they occur before any copying, or have an external cause. */
 const CHEAP = ["Waiting", "Aborted", "WrongNode", "NoSpace", "SnapshotsInTheWay", "Mirrored", "StorageMissing"];
-/** Cleanups wait this long after an etcd restore, because a guest's node may have yet to report a switch of disks. */
-const AFTER_RESTORE_MS = 30_000;
 
 /** Schedules the moves of guests' volumes between storages on this node, and removes the disks that they leave. */
 export class VolumeMoves {
@@ -72,8 +70,8 @@ export class VolumeMoves {
   }
 
   /** Starts, cancels and cleans up this node's storage moves. Called about once a second. */
-  async tick(isQuorate: boolean, signal: AbortSignal): Promise<void> {
-    const { node, caches, clock, guests, locks, moveReports } = this.#parts;
+  async tick(mayAct: boolean, signal: AbortSignal): Promise<void> {
+    const { node, caches, guests, locks, moveReports } = this.#parts;
     for (const [name, damage] of [...this.#journals.damaged]) {
       moveReports.obstacle(name, damage);
       await this.#journals.read(name);
@@ -82,19 +80,16 @@ export class VolumeMoves {
     for (const name of this.#journals.guests()) this.#settleLater(name);
     for (const name of this.#moves.keys()) if (caches.guest(name)?.status?.nodeName !== node) this.#cancel(name);
     for (const name of this.#sweeps.keys()) if (caches.guest(name) === undefined) void this.#sweeps.cancel(name);
-    if (!isQuorate || !caches.isAdopted() || !caches.readable) {
+    if (!mayAct || !caches.isAdopted() || !caches.readable) {
       // Without quorum or the API server, this node's guests may fail over. Cancel storage moves to shared storage, or
       // a guest's new node could repeat the move, and write to the same file.
       for (const [name, attempt] of this.#attempts) if (attempt.hasSharedTarget) this.#cancel(name);
       return;
     }
-    const { status, lastTransitionTime = "" } = findCondition(caches.cluster(), STORE_WENT_BACK) ?? {};
-    const isRestored =
-      status === "True" || Math.abs(clock.wallMs() - Date.parse(lastTransitionTime)) < AFTER_RESTORE_MS;
     for (const guest of caches.guests()) {
       const { name } = guest.metadata;
       if (guest.status?.nodeName === node) await this.#reconcile(guests.latest(guest), signal);
-      const fingerprint = isRestored || this.#isBusy(name) ? undefined : sweepFingerprint(this.#parts, guest);
+      const fingerprint = this.#isBusy(name) ? undefined : sweepFingerprint(this.#parts, guest);
       if (fingerprint !== undefined && this.#sweeps.isDue(name, fingerprint))
         this.#sweeps.start(name, fingerprint, () => sweep(this.#parts, guest));
     }
@@ -106,7 +101,7 @@ export class VolumeMoves {
   }
 
   async #reconcile(guest: Guest, signal: AbortSignal): Promise<void> {
-    const { guests, locks, guestRecords, moveReports, replication } = this.#parts;
+    const { guests, locks, guestRecords, moveReports } = this.#parts;
     const { name, generation } = guest.metadata;
     const moves = volumeMoves(guest);
     if (moves.length === 0) return this.#cancel(name);
@@ -123,8 +118,7 @@ export class VolumeMoves {
     if (!isKnown || this.#isBusy(name)) return;
     const fingerprint = JSON.stringify([moves, generation, isRunning]);
     // Do not wait for synchronous replication to release the guest's lock: it does so only once the move requests it.
-    const locked = locks.isHeld(name, "Synchronous") ? undefined : locks.whyBusy(name, MOVE);
-    const busy = replication.mayBeOutdated(name) ? "the host has not ruled out an etcd restore" : locked;
+    const busy = locks.isHeld(name, "Synchronous") ? undefined : locks.whyBusy(name, MOVE);
     const obstacle =
       obstacleTo(moves, view) ?? obstacleToRuns(view) ?? (busy === undefined ? undefined : waiting(busy));
     // A retry shows the last failure until it begins to copy.

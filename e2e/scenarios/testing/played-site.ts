@@ -9,8 +9,7 @@ import { NodeCaches } from "../../../agent/caches.ts";
 import { guestParts } from "../../../agent/guest-parts.ts";
 import type { CandidateGuests, GuestProcess } from "../../../agent/guests/drivers/driver.ts";
 import { FakeDriver } from "../../../agent/guests/drivers/testing/fake-driver.ts";
-import { Ledger } from "../../../agent/ha/ledger/index.ts";
-import { NEVER_RESTORED } from "../../../agent/ha/ledger/testing/index.ts";
+import { Barrier, Ledger } from "../../../agent/ha/ledger/index.ts";
 import { ClusterStartup } from "../../../agent/ha/shutdown/index.ts";
 import { type HostParts, type LrmHooks, nodeContext } from "../../../agent/host-parts.ts";
 import { NodeAgent, type NodeAgentOptions } from "../../../agent/node-agent.ts";
@@ -148,9 +147,10 @@ export class PlayedHost {
     const ring = () => ({ ringId: `1.${members().join("")}`, quorate: true, nodeId: idOf(node) });
     const idle = { observe: nothing, reconcile: nothing, check: nothing, follow: nothing, close: () => {} };
     const context = nodeContext(options, caches);
+    const ledger = new Ledger(context);
     const host = {
-      ledger: new Ledger(context),
-      requests: NEVER_RESTORED,
+      ledger,
+      barrier: new Barrier(context, { ledger, isCurrent: lrm.isCurrent }),
       startup: new ClusterStartup(context),
       corosync: {
         start: () => {},
@@ -176,7 +176,7 @@ export class PlayedHost {
       membership: idle,
       fencing: idle,
       prechecks: idle,
-      report: { write: nothing, setLrmState: () => {} },
+      report: { write: nothing, forgetWrites: () => {}, setLrmState: () => {} },
     };
     const substitutes = { guestDrivers: [this.guests, this.containers] };
     const { consoles: _, ...shipped } = guestParts({ context, options, lrm, host, substitutes });

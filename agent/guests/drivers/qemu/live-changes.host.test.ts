@@ -173,7 +173,7 @@ describe("a running machine", { skip }, () => {
     await n1.sh("ip link add jumbo mtu 9000 type bridge");
     const before = await observed(n1);
     const restored = await n1.guests.reconcile(withSpec(guest, { networks: [] }), { keepsDevices: true });
-    assert.match(restored.obstacle.message, /"lan" is not removed: etcd was restored/);
+    assert.match(restored.obstacle.message, /"lan" is not removed: the Guest.s spec is older/);
     for (const [spec, cause] of [
       [{ networks: [{ ...lan, bridge: "br9" }] }, /"lan" stays where it is: .*no bridge br9/],
       [{ networks: [{ ...lan, bridge: "jumbo" }] }, /MTU of 1500/],

@@ -1,5 +1,4 @@
 import type { NodeContext } from "../../../context.ts";
-import { NEVER_RESTORED } from "../../../ha/ledger/testing/index.ts";
 import { GuestLocks, TransferSlots } from "../../../runtime/index.ts";
 import type { StorageDriver } from "../../../storage/drivers/index.ts";
 import { FakeStorages } from "../../../storage/drivers/testing/fake-storages.ts";
@@ -68,7 +67,7 @@ export class OwnerWithFakeDisks extends GuestOwner {
     });
     this.storages = storages;
     this.locks = locks;
-    this.stopped = stoppedGuests(context, { drivers, requests: NEVER_RESTORED, guest, holds, guestRecords });
+    this.stopped = stoppedGuests(context, { drivers, guest, holds, guestRecords });
     this.#permit = permit;
   }
 

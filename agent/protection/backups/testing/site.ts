@@ -24,7 +24,6 @@ import { classify } from "../../../../lib/errors.ts";
 import { execute, type KubeObject, type ResourceType, SECRETS, type Write } from "../../../../lib/kube/index.ts";
 import { processLog } from "../../../../lib/log.ts";
 import { MemoryApi } from "../../../../simulator/api/memory-api.ts";
-import { NEVER_RESTORED } from "../../../ha/ledger/testing/index.ts";
 import { SnapshotMutex } from "../../../replication/jobs/index.ts";
 import { GuestLocks, patchStatus } from "../../../runtime/index.ts";
 import { Storages } from "../../../storage/drivers/index.ts";
@@ -228,9 +227,7 @@ async function partsOf(site: Site): Promise<BackupParts> {
     },
     locks: new GuestLocks(clock),
     drivers: { quiesce: async () => async () => {} },
-    requests: NEVER_RESTORED,
     stopped: { isAtRest: async () => false, whileStopped: () => assert.fail("the guest runs") },
     finalSync: async () => undefined,
-    mayBeOutdated: () => false,
   };
 }

@@ -49,7 +49,11 @@ export class FixedSite {
       clock,
       log,
       isInTouch: () => true,
-      mayBeRestored: () => false,
+      barrier: {
+        isOpen: true,
+        vouchFor: async <T>(read: () => Promise<T>) => ({ result: await read(), isVouched: true }),
+      },
+      isHeld: () => false,
       caches: { cluster: () => {} },
       ledger: { lastRunOfMirror: () => 0 },
       guestOf: () => {},
