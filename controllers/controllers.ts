@@ -127,6 +127,8 @@ export class Controllers {
     const { client, clock } = parts;
     // Date certificates by the host's clock, not the API server's, because TLS validates them against host clocks.
     const signing = { ...parts, clock: hostClock(clock) };
+    // These controllers create and destroy things. Recovery from an etcd restore needs the others, or they only report.
+    const work = { ...parts, waitsAtBarrier: true };
     const hideCopies = showCopies({
       clock,
       jobs: () => this.#caches.jobs.list().filter((job) => !this.#isOfStandby(job)),
@@ -136,19 +138,19 @@ export class Controllers {
         ? [runController(membershipController(parts), parts), runController(hostKeysController(parts), parts)]
         : []),
       ...(only.includes("guests")
-        ? [runController(guestsController(client), parts), runController(templatesController(), parts)]
+        ? [runController(guestsController(client), work), runController(templatesController(), work)]
         : []),
       ...(only.includes("replication") ? [runController(replicationController(client), parts)] : []),
       ...(only.includes("storages") ? [runController(storagesController(), parts)] : []),
       ...(only.includes("resilience") ? [runController(resilienceController(), parts)] : []),
       ...(only.includes("control-plane") ? [runController(controlPlaneController(client), parts)] : []),
-      ...(only.includes("images") ? [runController(imagesController(), parts)] : []),
+      ...(only.includes("images") ? [runController(imagesController(), work)] : []),
       ...(only.includes("host-access") ? runHostAccess(parts) : []),
-      ...(only.includes("backups") ? [runController(backupsController(), parts)] : []),
+      ...(only.includes("backups") ? [runController(backupsController(), work)] : []),
       ...(only.includes("mirrors") ? [runController(mirrorsController(client), parts)] : []),
       ...(only.includes("console") ? [runController(consoleController(client), parts)] : []),
       ...(only.includes("snapshots")
-        ? [runController(snapshotsController(client), parts), runController(drillsController(), parts)]
+        ? [runController(snapshotsController(client), work), runController(drillsController(), work)]
         : []),
       ...(only.includes("notifications")
         ? [
@@ -157,7 +159,7 @@ export class Controllers {
           ]
         : []),
       ...(only.includes("drain") ? [runDrain(parts)] : []),
-      ...(only.includes("policies") ? [runController(policyController(), parts)] : []),
+      ...(only.includes("policies") ? [runController(policyController(), work)] : []),
       ...(only.includes("ha")
         ? [runController(unattendedController(), parts), runController(ledgersController(), parts)]
         : []),

@@ -276,6 +276,7 @@ export const WRITERS: readonly Writer[] = [
     ],
     sets: ["status.state"],
   },
+  { kind: "ReplicationJob", ...CRM, owns: [], sets: ["spec.removalPolicy"] },
   { kind: "ReplicationJob", ...MEMBERSHIP, owns: [], deletes: true },
   { kind: "ReplicationJob", manager: AGENT, who: "the agent of the source", owns: ["status"] },
   {

@@ -126,11 +126,9 @@ describe("a new guest", () => {
     assert.deepEqual([createdAt(-2_000), createdAt(-10_000)], [[], ['Guest web: "HostsAsked"']]);
   });
 
-  test("waits while a restored store is compared with the hosts, or the Cluster is not adopted", () => {
+  test("waits while the Cluster is not adopted", () => {
     const [cluster] = snapshot([]).clusters;
     const clusters = (status: object) => ({ clusters: [{ ...cluster, status }] });
-    const wentBack = { config: { version: 1 }, conditions: [{ type: "StoreWentBack", status: "True" }] };
-    assert.deepEqual(plan(snapshot([guest("web")], clusters(wentBack))), ['Guest web: "HostsAsked"']);
     assert.deepEqual(plan(snapshot([guest("web")], clusters({}))), []);
   });
 

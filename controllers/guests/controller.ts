@@ -114,7 +114,7 @@ function give(now: PlanContext, verdicts: ReadonlyMap<string, Verdict>, wall: st
   );
   const after = guests.map((guest) => withGiven(guest, placed.get(guest.metadata.name) ?? {}));
   const before = reservedBefore(now);
-  // Skip the vmids of all existing disks. Another hypervisor may own them, or a Guest that an etcd restore erased.
+  // Skip the vmids of all existing disks. Another hypervisor may own them, or a Guest that was lost.
   const onDisks = new Set(now.inventories.flatMap(({ status }) => (status?.disks ?? []).map(({ vmid }) => vmid)));
   const { vmids, used } = allocateVmids(
     after,

@@ -1,5 +1,5 @@
 /** Decides a node for each unplaced guest, or the reason why it gets none. Pure. */
-import { awaitsTemplate, byAge, type Guest, isGuestOf, STORE_WENT_BACK } from "../../crds/index.ts";
+import { awaitsTemplate, byAge, type Guest, isGuestOf } from "../../crds/index.ts";
 import type { AssignedStatus, NotPlaced } from "../binding.ts";
 import { importObstacle } from "./imported.ts";
 import { type PlacementContext, Places } from "./placement.ts";
@@ -49,12 +49,6 @@ function takenBy(guest: Guest, { vmid, adoptedFrom }: AssignedStatus, guests: re
 }
 
 function decide(guest: Guest, context: PlacementContext & Witnesses, places: Places): Verdict {
-  const { conditions = [] } = context.cluster.status ?? {};
-  if (conditions.some(({ type, status }) => type === STORE_WENT_BACK && status === "True"))
-    return {
-      reason: "HostsAsked",
-      message: "the API server was restored from a backup; it waits until the hosts have reported what runs there",
-    };
   const { vmid } = guest.spec;
   const holder = context.guests.find((other) => other !== guest && vmid !== undefined && other.status?.vmid === vmid);
   if (holder !== undefined && guest.status?.vmid === undefined) {

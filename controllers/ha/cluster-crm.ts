@@ -270,7 +270,8 @@ export class ClusterCrm {
       this.#beside.start(() => writesBeside(objects, result, context, moment), signal);
     }
     const after = { ...facts, state: result.state };
-    const moves = this.#migrations.writes(after, result.refused);
+    // The cached Migrations lack the withdrawal.
+    const moves = wentBack ? [] : this.#migrations.writes(after, result.refused);
     isWritten = (await tryWrites(this.#options, moves, signal)) && isWritten;
     this.#proofs.start(() => this.#proofWrites(objects, result.state, view), signal);
     if (wentBack) {

@@ -222,6 +222,8 @@ describe("a forced Migration after other commands", () => {
       for (const node of ["n2", "n3"]) world.annotations.set(node, { [GUESTS_ANNOTATION]: "{}", ...more });
     };
     agentsSay({ [STORE_WENT_BACK_ANNOTATION]: "2026-01-01T00:00:05Z" });
+    const spec = { guestName: "web", targetNodeName: "n3", force: { acceptDataAgeSeconds: 7_200 } };
+    await world.apply([{ kind: "Migration", metadata: { name: "revived" }, spec }]);
     const restore = async () => findCondition(await world.get(CLUSTERS, "lab"), "StoreWentBack");
     await world.until("a confirmation is needed", async () =>
       /confirm-off n1 -n \S+$/.test((await restore())?.message),
@@ -230,8 +232,8 @@ describe("a forced Migration after other commands", () => {
     await confirmOff();
     await world.until("settled", async () => (await restore()).status === "False");
     agentsSay({});
-    // The API server's clock has not moved, so this Migration predates the restore.
-    assert.equal(await force(), "StoreWentBack n1");
+    assert.equal(findCondition(await world.get(MIGRATIONS, "revived"), "Succeeded").reason, "StoreWentBack");
+    assert.equal((await world.get(GUESTS, "web")).status.nodeName, "n1");
     await serverClock.advance(world.clock.elapsedMs());
     assert.equal(await force("n3", 7_200), "Starting n3");
   });

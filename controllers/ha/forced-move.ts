@@ -2,14 +2,7 @@
  * Decides Migrations with `spec.force`, which start a lost node's guest from the target's copy. The lost node must
  * still be proven off: by the usual fence for an HA guest, and by a user or a fence device for any other. Pure.
  */
-import {
-  dataByNode,
-  type Guest,
-  type Migration,
-  type NodeData,
-  predatesRestore,
-  UNKNOWN_TIME,
-} from "../../crds/index.ts";
+import { dataByNode, type Guest, type Migration, type NodeData, UNKNOWN_TIME } from "../../crds/index.ts";
 import { leaseEpoch } from "../../lib/kube/index.ts";
 import { named } from "../../lib/named.ts";
 import { reportsIn } from "./live-moves.ts";
@@ -64,11 +57,6 @@ export function forcedVerdict(migration: Migration, facts: ForceFacts): ForcedVe
   if (guest === undefined || source === undefined)
     return failed("GuestNotBound", `"${name}" has no node to be taken from; see its condition Ready`);
   if (source === target) return arrival(migration, facts);
-  if (predatesRestore(objects.cluster, migration.metadata.creationTimestamp))
-    return failed(
-      "StoreWentBack",
-      `etcd was restored, and "${name}" may have run since you accepted the loss; create a new Migration`,
-    );
   // A Running Migration has already bound the guest to the target. If the CRM's state (`record`) has the guest on
   // another node, it was moved away again. The cached Guest cannot prove this, as it may be stale.
   const isBack = record !== undefined && migration.status?.state === "Running";

@@ -9,7 +9,6 @@ import {
   PROMOTION_ANNOTATION,
   type PromotedGuest,
   type Promotion,
-  predatesRestore,
 } from "../../crds/index.ts";
 import { create, rfc3339 } from "../../lib/kube/index.ts";
 import { counted, listed } from "../counted.ts";
@@ -91,21 +90,13 @@ function refusal(
 
 /** Advances each guest of a running Promotion by one step. */
 export function advance(site: Site, promotion: Promotion): Progress[] {
-  const { guests: entries = [], startTime = "" } = promotion.status ?? {};
+  const { guests: entries = [] } = promotion.status ?? {};
   const records = new Map(site.guestMirrors.map((record) => [record.metadata.name, record]));
   const turnOf = turnsOf(site, promotion);
   return entries.map((entry) => {
     if (entry.phase === "Completed" || entry.phase === "Failed") return { entry };
     const record = records.get(entry.name);
     if (record === undefined) return { entry: failed(entry, "NotMirrored", "its GuestMirror was deleted") };
-    if (predatesRestore(site.cluster, startTime))
-      return {
-        entry: failed(
-          entry,
-          "StoreWentBack",
-          "the API server was restored, so this Promotion may be long over; create a new one",
-        ),
-      };
     return PHASES[entry.phase]({ site, promotion, record, entry, turn: turnOf(entry.name) });
   });
 }

@@ -75,7 +75,7 @@ export function planPolicies(
       ),
     };
   }
-  const plans = [planReplication(snapshot, cluster, wallMs), planHa(snapshot, cluster, wallMs)];
+  const plans = [planReplication(snapshot, cluster, wallMs), planHa(snapshot, wallMs)];
   const delays = plans.flatMap(({ requeueAfterMs }) => requeueAfterMs ?? []);
   const work = apart(...plans.map((plan) => plan.work));
   return { work, requeueAfterMs: delays.length === 0 ? undefined : Math.min(...delays) };

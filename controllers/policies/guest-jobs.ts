@@ -62,7 +62,7 @@ export function planGuestJobs(
 ): GuestJobs {
   const { name, deletionTimestamp } = guest.metadata;
   const source = guest.status?.nodeName;
-  const { cluster, nodes, inventories, wallMs } = context;
+  const { nodes, inventories, wallMs } = context;
   if (source === undefined || deletionTimestamp !== undefined) return withoutTargets(guest, policy, jobs, wallMs);
   const { targets, maxDataAgeSeconds = Number.POSITIVE_INFINITY } = policy.spec;
   const copying = copyingOf(jobs, source, adoptedCopies(guest, inventories));
@@ -79,7 +79,7 @@ export function planGuestJobs(
   const wanted = [...byHand, ...made.filter(isChosen)];
   // A surplus job keeps running for the removal delay, because the change may be a mistake.
   const isDue = ({ job, target }: Copying) =>
-    target === undefined || isLost(nodes, target) || wallMs >= removalMsOf(job, cluster);
+    target === undefined || isLost(nodes, target) || wallMs >= removalMsOf(job);
   const { due: surplus = [], delayed = [] } = Object.groupBy(
     made.filter((each) => !isChosen(each)),
     (each) => (isDue(each) ? "due" : "delayed"),

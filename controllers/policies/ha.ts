@@ -1,7 +1,6 @@
 /** Generates an HAResource for each guest that an HAPolicy selects. Pure. */
 import {
   API_VERSION,
-  type Cluster,
   findCondition,
   type Guest,
   guestsByName,
@@ -32,7 +31,7 @@ const UNDECIDED_MS = 2_000;
 /** A guest would stay down if it left HA in one of these states. */
 const UNDER_WAY: readonly unknown[] = ["Fence", "Recovery", "Migrate", "Relocate"];
 
-export function planHa(snapshot: CacheSnapshot, cluster: Cluster, wallMs: number): PolicyPlan {
+export function planHa(snapshot: CacheSnapshot, wallMs: number): PolicyPlan {
   const { haPolicies: policies, guests, resources, groups } = snapshot;
   const { policyOf, overlaps } = claim(policies, guests);
   const resourceOf = new Map(resources.map((resource) => [resource.metadata.name, resource]));
@@ -47,7 +46,7 @@ export function planHa(snapshot: CacheSnapshot, cluster: Cluster, wallMs: number
   });
   const unselected = resources
     .filter((each) => isGenerated(each) && !policyOf.has(each.metadata.name) && !each.metadata.deletionTimestamp)
-    .map((resource) => planUnselected(resource, snapshot, { cluster, wallMs }));
+    .map((resource) => planUnselected(resource, snapshot, wallMs));
   const statuses = policies.flatMap((policy) => {
     const own = [...policyOf].flatMap(([guest, its]) => (its === policy ? [guest] : []));
     const waiting = own.filter((guest) => findCondition(resourceOf.get(guest), "Ready")?.status !== "True");
@@ -120,15 +119,11 @@ function reconcile(guest: Guest, policy: HAPolicy, resource: HAResource, wallMs:
 }
 
 /** Keeps the HAResource of a guest without a policy for the removal delay, and then deletes it if that is harmless. */
-function planUnselected(
-  resource: HAResource,
-  { guests, haPolicies }: CacheSnapshot,
-  moment: { readonly cluster: Cluster; readonly wallMs: number },
-): Unselected {
+function planUnselected(resource: HAResource, { guests, haPolicies }: CacheSnapshot, wallMs: number): Unselected {
   const { metadata, spec, status } = resource;
   const guest = guestsByName(guests).get(metadata.name);
   const owner = ownerOf(resource, haPolicies);
-  const { write, isNew, isOver } = countdown(HA_RESOURCES, resource, owner, moment);
+  const { write, isNew, isOver } = countdown(HA_RESOURCES, resource, owner, wallMs);
   const isIdle = isIdleAndGenerated(resource);
   const isUnused =
     guest === undefined ? status?.nodeName === undefined && spec.state === "Started" : startsAsNew(guest);
@@ -137,7 +132,7 @@ function planUnselected(
   // While a deleted Guest may still run, the HAResource keeps a new Guest of its name from starting on another node.
   const isHarmless =
     guest === undefined ? isIdle : !UNDER_WAY.includes(status?.state) && (guest.spec.runStrategy ?? "") !== opposed;
-  const isLeftOver = guest !== undefined && isOfNamesake(resource, guest, moment.wallMs);
+  const isLeftOver = guest !== undefined && isOfNamesake(resource, guest, wallMs);
   if (isLeftOver || (isUnused && isIdle && owner !== undefined) || (isOver && isHarmless))
     return { guest: metadata.name, work: remove(HA_RESOURCES, resource) };
   return { guest: metadata.name, work: write ?? NOTHING, ...(isNew && guest && owner && { releasedBy: owner }) };

@@ -4,7 +4,6 @@
  */
 import { isDeepStrictEqual } from "node:util";
 import {
-  type Cluster,
   decidedOf,
   type Guest,
   hadDisks,
@@ -117,7 +116,7 @@ export function countdown<T extends ManagedObject>(
   type: ResourceType<T>,
   object: T,
   owner: Policy | undefined,
-  { cluster, wallMs }: { readonly cluster: Cluster; readonly wallMs: number },
+  wallMs: number,
 ): Countdown {
   const { annotations = {}, labels } = object.metadata;
   const recorded = annotations[REMOVAL_DELAY_ANNOTATION];
@@ -130,7 +129,7 @@ export function countdown<T extends ManagedObject>(
     [RETENTION_CHANGE_ANNOTATION]: undefined,
   };
   const write = update(type, object, wanted, labels?.[POLICY_LABEL], {});
-  const isOver = write === undefined && wallMs >= removalMsOf(object, cluster);
+  const isOver = write === undefined && wallMs >= removalMsOf(object);
   return { write, isNew: annotations[UNSELECTED_ANNOTATION] === undefined, isOver };
 }
 

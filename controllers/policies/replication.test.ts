@@ -301,25 +301,6 @@ describe("a mistake in a selector", () => {
     assert.match(world.says(KIND, "web", "RemovalPending"), /^False/);
   });
 
-  it("gets its whole delay again after an etcd restore", () => {
-    const world = started();
-    const jobs = world.names("ReplicationJob");
-    world.apply(KIND, "web", wrong);
-    world.settle();
-    world.wallMs += DAY_MS;
-    const restore = {
-      type: "StoreWentBack",
-      status: "False",
-      lastTransitionTime: new Date(world.wallMs).toISOString(),
-    };
-    world.status("Cluster", "lab", { conditions: [{ type: "Adopted", status: "True" }, restore] });
-    world.settle();
-    assert.deepEqual(world.names("ReplicationJob"), jobs);
-    world.wallMs += DAY_MS;
-    world.settle();
-    assert.deepEqual(world.names("ReplicationJob"), []);
-  });
-
   it("that lasts has the jobs deleted with their copies, except of a guest whose node is unreachable", () => {
     const world = started({}, ["n1", "n2", "n3", "n4"]);
     world.apply(KIND, "web", wrong);

@@ -41,7 +41,7 @@ export function planUnselected(
   const { spec, status } = job;
   const found = guestsByName(guests).get(spec.guestName);
   const owner = ownerOf(job, policies);
-  const { write, isNew, isOver } = countdown(REPLICATION_JOBS, job, owner, { cluster, wallMs });
+  const { write, isNew, isOver } = countdown(REPLICATION_JOBS, job, owner, wallMs);
   const guest = spec.guestName;
   const waiting = { guest, work: write ?? NOTHING, ...(isNew && found && owner && { releasedBy: owner }) };
   const withoutCopies = { guest, work: remove(REPLICATION_JOBS, job) };

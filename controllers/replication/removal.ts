@@ -1,5 +1,5 @@
 /** Decides when a deleted job's finalizer is removed. Pure. */
-import { type Cluster, type ClusterNode, type Guest, predatesRestore, type ReplicationJob } from "../../crds/index.ts";
+import type { Cluster, ClusterNode, Guest, ReplicationJob } from "../../crds/index.ts";
 import type { Namespace } from "../../lib/kube/index.ts";
 
 export const FINALIZER = "quorate.dev/replication";
@@ -38,7 +38,7 @@ export interface RemovalContext {
   readonly namespace?: Namespace;
 }
 
-/** Why a deleted job's copies must stay: its namespace, Cluster or Guest is deleted too, or etcd was restored. */
+/** Why a deleted job's copies must stay: its namespace, Cluster or Guest is deleted too. */
 export function keptBecause(
   { spec, metadata }: ReplicationJob,
   { cluster, guest, namespace }: RemovalContext,
@@ -48,7 +48,7 @@ export function keptBecause(
   if (cluster.metadata.deletionTimestamp !== undefined) return `Cluster "${cluster.metadata.name}" is being deleted`;
   if (guest === undefined) return `there is no Guest "${spec.guestName}" any more`;
   if (guest.metadata.deletionTimestamp !== undefined) return `Guest "${spec.guestName}" is being deleted`;
-  return predatesRestore(cluster, metadata.deletionTimestamp) ? "etcd was restored to an earlier state" : undefined;
+  return undefined;
 }
 
 /** Whether the controllers have allowed the removal of the job's copies. */

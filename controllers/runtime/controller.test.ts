@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { pino } from "pino";
+import { CLUSTERS } from "../../crds/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
 import { CONFIG_MAPS, type KubeApi, LEASES, patch } from "../../lib/kube/index.ts";
 import { ManualClock } from "../../lib/kube/testing/index.ts";
@@ -21,6 +22,7 @@ const log = pino({ level: "silent" });
 async function run<Memory, Facts extends object>(
   controller: Controller<Memory, Facts>,
   check: (world: { clock: ManualClock; api: KubeApi; told: string[]; running: RunningController }) => Promise<void>,
+  waitsAtBarrier = false,
 ): Promise<void> {
   const clock = new ManualClock();
   const api = new MemoryApi(clock).client();
@@ -30,7 +32,7 @@ async function run<Memory, Facts extends object>(
   }
   const told: string[] = [];
   const events = { event: ({ reason }: { reason: string }) => void told.push(reason) };
-  const starts = runController(controller, { client: api, clock, log, events });
+  const starts = runController(controller, { client: api, clock, log, events, waitsAtBarrier });
   await clock.advance(100);
   const running = await starts;
   await clock.advance(100);
@@ -56,6 +58,27 @@ describe("a controller", () => {
       await clock.advance(100);
       assert.ok(plans > 0 && plans <= 3, `${plans} plans`);
     });
+  });
+
+  it("that waits at the barrier plans nothing in a namespace until its etcd restore has settled", async () => {
+    const plans: string[] = [];
+    const plan = ({ namespace }) => ({ work: NOTHING, memory: plans.push(namespace) });
+    const check = async ({ clock, api }) => {
+      const { metadata } = await api.create(CLUSTERS, { metadata: { namespace: "a", name: "a" }, spec: {} });
+      const show = async (status: string) => {
+        const conditions = [{ type: "StoreWentBack", status }];
+        await api.mergePatch(CLUSTERS, metadata, { status: { conditions } }, { subresource: "status" });
+        await clock.advance(1_000);
+      };
+      await show("True");
+      plans.length = 0;
+      for (const namespace of ["a", "b"]) await api.create(LEASES, { metadata: { namespace, name: "new" } });
+      await clock.advance(5_000);
+      assert.deepEqual(plans, ["b"]);
+      await show("False");
+      assert.deepEqual(plans, ["b", "a"]);
+    };
+    await run({ name: "test", reads: { leases: true }, gather: {}, plan }, check, true);
   });
 
   it("that fails in one namespace is tried again there, and holds up no other", async () => {

@@ -72,14 +72,11 @@ test("missed runs cause one snapshot, and lost or local snapshots do not expire 
     ["web1.p.20260310-1200", "old"],
     "a snapshot dated in the future neither serves a run nor displaces a good one",
   );
-  const expiresAfterRestore = (status, hours) => {
-    const conditions = [{ type: "StoreWentBack", status, lastTransitionTime: ago(hours * 3600) }];
-    const clusters = [{ metadata: { name: "lab" }, status: { conditions } }];
+  const expires = (status) => {
     const guestSnapshots = [made("old", 30, "True"), made("good", 6, "True")];
-    return /"delete"/.test(writes({ clusters, guestSnapshots, snapshotPolicies: [policy] }).join());
+    return /"delete"/.test(writes({ guestSnapshots, snapshotPolicies: [{ ...policy, status }] }).join());
   };
-  assert.deepEqual([expiresAfterRestore("False", 23), expiresAfterRestore("True", 25)], [false, false]);
-  assert.deepEqual([expiresAfterRestore("False", 25), expiresAfterRestore("True", 31)], [true, true]);
+  assert.deepEqual([expires(policy.status), expires({ observedRetention: "{}" })], [true, false]);
 });
 
 test("a retention keeps the newest of each period, in its time zone", () => {

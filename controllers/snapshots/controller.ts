@@ -92,7 +92,6 @@ export function planSnapshots(
     .filter((one) => isUp && stays(one))
     .map((one) =>
       planPolicy(one, withoutStandbys([...guests.values()], snapshot.guestMirrors), objects, {
-        cluster,
         everyGuest: snapshot.guests,
         wallMs,
       }),

@@ -1,6 +1,5 @@
 /** Decides which GuestSnapshots a SnapshotPolicy creates and deletes. Pure. */
 import {
-  type Cluster,
   type Finding,
   findCondition,
   GUEST_SNAPSHOTS,
@@ -8,7 +7,6 @@ import {
   type GuestSnapshot,
   hadDisks,
   isKeptAfterChange,
-  isKeptAfterRestore,
   isSelected,
   MANAGERS,
   nothingSelected,
@@ -28,7 +26,6 @@ import { apart, inOrder, NOTHING, type Work } from "../runtime/index.ts";
 import { scheduleState } from "../schedule-state.ts";
 
 interface Surroundings {
-  readonly cluster: Cluster | undefined;
   /** The namespace's Guests, including standbys. */
   readonly everyGuest: readonly Guest[];
   readonly wallMs: number;
@@ -38,7 +35,7 @@ export function planPolicy(
   policy: SnapshotPolicy,
   all: readonly Guest[],
   objects: readonly GuestSnapshot[],
-  { cluster, everyGuest, wallMs }: Surroundings,
+  { everyGuest, wallMs }: Surroundings,
 ): { work: Work; nextMs: number } {
   const { metadata, spec, status } = policy;
   const guests = all.filter(
@@ -57,9 +54,7 @@ export function planPolicy(
   const asked = isDue
     ? guests.filter((guest) => !ownOf(guest).some(isServed)).map((guest) => ask(policy, guest, wallMs))
     : [];
-  const beyond = (isActive ? guests : [])
-    .flatMap((guest) => beyondRetention(policy, ownOf(guest), wallMs))
-    .filter((one) => !isKeptAfterRestore(cluster, timeOf(one), wallMs));
+  const beyond = (isActive ? guests : []).flatMap((guest) => beyondRetention(policy, ownOf(guest), wallMs));
   const expired = beyond.filter((one) => !isKeptAfterChange(policy, timeOf(one), wallMs));
   const unmatched = isActive ? nothingSelected(spec.guestSelector, everyGuest) : undefined;
   const findings: Finding[] = [unmatched ?? { type: "Ready", ...readiness(policy, problem, guests.flatMap(ownOf)) }];

@@ -2,8 +2,7 @@
 import { isDeepStrictEqual } from "node:util";
 import { POLICY_LABEL, POLICY_SETTINGS_ANNOTATION, REMOVAL_DELAY_ANNOTATION, UNSELECTED_ANNOTATION } from "../names.ts";
 import type { KubeObject } from "../resource.ts";
-import type { Cluster, HAResource } from "../types.ts";
-import { lastRestoreMs } from "./ledger.ts";
+import type { HAResource } from "../types.ts";
 
 /** The spec fields that a policy sets on its generated objects. */
 export type PolicySettings = Readonly<Record<string, unknown>>;
@@ -30,12 +29,9 @@ export function writtenSettings({ metadata }: Marked): PolicySettings {
   }
 }
 
-/**
- * From when an object that its policy no longer asks for may be deleted, in Unix ms. NaN if it is not marked. An etcd
- * restore can bring back a label that the user had corrected, so the delay then begins again.
- */
-export function removalMsOf({ metadata: { annotations = {} } }: Marked, cluster: Cluster | undefined): number {
-  const sinceMs = Math.max(Date.parse(annotations[UNSELECTED_ANNOTATION] ?? ""), lastRestoreMs(cluster) || 0);
+/** From when an object that its policy no longer asks for may be deleted, in Unix ms. NaN if it is not marked. */
+export function removalMsOf({ metadata: { annotations = {} } }: Marked): number {
+  const sinceMs = Date.parse(annotations[UNSELECTED_ANNOTATION] ?? "");
   return sinceMs + Number.parseInt(annotations[REMOVAL_DELAY_ANNOTATION] ?? "", 10) * 1000;
 }
 

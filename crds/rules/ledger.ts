@@ -59,7 +59,6 @@ export interface LedgerEntry {
   readonly spent?: readonly string[];
 }
 
-const RETENTION_GRACE_MS = 86_400_000;
 const LONGEST_RELEASE = 200;
 /** The highest run number. Copies are ranked by `run * 2 ** 32 + sequence`, which must be a safe integer. */
 export const MAX_RUN = 2 ** 21 - 1;
@@ -177,26 +176,13 @@ export function restoreRemark(cluster: Cluster | undefined): string {
 }
 
 /** When the controllers last detected or settled an etcd restore. NaN if they never have. */
-export function lastRestoreMs(cluster: Pick<Cluster, "status"> | undefined): number {
+function lastRestoreMs(cluster: Pick<Cluster, "status"> | undefined): number {
   return Date.parse(findCondition(cluster, STORE_WENT_BACK)?.lastTransitionTime ?? "");
 }
 
 /** Whether a request of this time may have returned with an etcd restore, after it was carried out or cancelled. */
 export function predatesRestore(cluster: Pick<Cluster, "status"> | undefined, time = ""): boolean {
   return lastRestoreMs(cluster) >= Date.parse(time);
-}
-
-/**
- * Whether retention must keep a backup or snapshot of this time. An etcd restore can bring back a shorter retention, or
- * a guest's older disks, so the user gets a day to reapply policies and to restore data.
- */
-export function isKeptAfterRestore(
-  cluster: Pick<Cluster, "status"> | undefined,
-  timeMs: number,
-  wallMs: number,
-): boolean {
-  const changedMs = lastRestoreMs(cluster);
-  return timeMs <= changedMs && (isSettlingRestore(cluster) || wallMs < changedMs + RETENTION_GRACE_MS);
 }
 
 /** Parses a Lease's `LEDGER_ANNOTATION`. Drops malformed entries, which would block their guests' starts forever. */

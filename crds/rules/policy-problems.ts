@@ -48,7 +48,7 @@ const UNSET: PolicySettings = {
 /** Announces the deletion of generated objects, with one notice for each policy, cause and time. */
 export function pendingRemovals(generated: readonly Generated[], objects: PolicyObjects): Notice[] {
   const marked = generated.flatMap((object) => {
-    const timeMs = removalMsOf(object, objects.cluster);
+    const timeMs = removalMsOf(object);
     const name = object.metadata.labels?.[POLICY_LABEL];
     if (name === undefined || Number.isNaN(timeMs) || object.metadata.deletionTimestamp !== undefined) return [];
     const kind = "guestName" in object.spec ? "ReplicationPolicy" : "HAPolicy";

@@ -141,11 +141,3 @@ test("a change that makes no progress leaves a synchronous session alone", async
   await change(2, ["root"]);
   assert.equal(session.signal.aborted, true);
 });
-
-test("a volume is not removed while StoreWentBack holds", async () => {
-  using host = new FakeHost();
-  const { state, detached, change } = running(host);
-  state.cluster = { status: { conditions: [{ type: "StoreWentBack", status: "True" }] } };
-  await change(1, ["root"]);
-  assert.deepEqual(detached, []);
-});

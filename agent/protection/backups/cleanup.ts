@@ -18,7 +18,7 @@ import { isForeign, isInUse, objectsOf } from "./catalog.ts";
 import { expirable, expired } from "./expiry.ts";
 import { forgetOldExports } from "./export-work.ts";
 import type { StoredBackup } from "./format.ts";
-import { type BackupParts, currentCluster, setCondition } from "./parts.ts";
+import { type BackupParts, setCondition } from "./parts.ts";
 import type { Repository } from "./restic-repository.ts";
 import { reportDamage } from "./verification.ts";
 
@@ -82,7 +82,7 @@ async function unwantedIds(
   const discarded = new Set(objects.flatMap(({ spec, status }) => (spec.state === "Discarded" ? [status?.id] : [])));
   return expired({
     stored: ours.filter((each) => mayExpire.has(each) || discarded.has(each.id)),
-    cluster: await currentCluster(parts),
+    cluster: caches.cluster(),
     objects,
     policies: policies.filter(({ spec }) => spec.storeName === store.metadata.name),
     guests: caches.guests(),

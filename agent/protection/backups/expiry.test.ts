@@ -39,15 +39,10 @@ test("retention skips backups of another guest, policy or release, and all in a 
   assert.deepEqual(removed([made("new", 1), made("old", 2)], { isPaused: true }), []);
 });
 
-test("for a day after an etcd restore, only later backups expire", () => {
-  const stored = [made("new", 0.1), made("later", 0.2), made("earlier", 3)];
-  const settled = (days) => {
-    const lastTransitionTime = new Date(NOW - days * DAY_MS).toISOString();
-    const conditions = [{ type: "StoreWentBack", status: "False", lastTransitionTime }];
-    return { cluster: { metadata: {}, status: { conditions } } };
-  };
-  assert.deepEqual(removed(stored, settled(0.9)), ["later"]);
-  assert.deepEqual(removed(stored, settled(1.1)), ["later", "earlier"]);
+test("nothing expires under a retention that an etcd restore has marked as new", () => {
+  const stored = [made("new", 0.1), made("earlier", 3)];
+  assert.deepEqual(removed(stored), ["earlier"]);
+  assert.deepEqual(removed(stored, { policies: [{ ...policies[0], status: { observedRetention: "{}" } }] }), []);
 });
 
 test("a recreated guest displaces no backup of its predecessor", () => {

@@ -9,7 +9,6 @@ import {
   guestsByName,
   hasEnded,
   isKeptAfterChange,
-  isKeptAfterRestore,
   retained,
   stableUid,
 } from "../../../crds/index.ts";
@@ -59,10 +58,7 @@ export function expired({
     return [...Map.groupBy(own, (each) => `${each.guest} ${uidOf(each)}`).values()].flatMap((guestBackups) => {
       const kept = retention && retained(guestBackups, ({ timeMs }) => timeMs, retention, timeZone, wallMs);
       return guestBackups.filter(
-        (each) =>
-          kept?.has(each) === false &&
-          !isKeptAfterRestore(cluster, each.timeMs, wallMs) &&
-          !isKeptAfterChange(policy, backupMadeMs(each.name, each.timeMs), wallMs),
+        (each) => kept?.has(each) === false && !isKeptAfterChange(policy, backupMadeMs(each.name, each.timeMs), wallMs),
       );
     });
   });

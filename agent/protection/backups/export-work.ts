@@ -8,7 +8,6 @@ import {
   exportObjects,
   exportText,
   isInFuture,
-  isKeptAfterRestore,
 } from "../../../crds/index.ts";
 import { classify } from "../../../lib/errors.ts";
 import { NamespaceTerminatingError, rfc3339 } from "../../../lib/kube/index.ts";
@@ -16,7 +15,7 @@ import { expiryTimeMs } from "../../../lib/remote-clock.ts";
 import { patchStatus } from "../../runtime/index.ts";
 import { expirable } from "./expiry.ts";
 import { expiredExports } from "./exports.ts";
-import { type BackupParts, clusterUidOf, currentCluster, STATE, setCondition } from "./parts.ts";
+import { type BackupParts, clusterUidOf, STATE, setCondition } from "./parts.ts";
 import type { Repository } from "./restic-repository.ts";
 
 /** Saves the cluster's objects in the store after a BackupPolicy has run. A failure only sets a condition. */
@@ -52,11 +51,9 @@ export async function exportIfDue(parts: BackupParts, store: BackupStore, reposi
 export async function forgetOldExports(parts: BackupParts, store: BackupStore, repository: Repository): Promise<void> {
   if (store.status?.exportedScheduleTime === undefined) return;
   const ours = (await repository.exports(parts.namespace)).filter(({ cluster }) => cluster === clusterUidOf(parts));
-  const [cluster, wallMs] = [await currentCluster(parts), expiryTimeMs(parts.clock)];
+  const wallMs = expiryTimeMs(parts.clock);
   const stored = expirable(ours, parts.caches.cluster()?.metadata);
-  const expired = expiredExports(stored, clusterUidOf(parts), await policiesOf(parts, store), wallMs).filter(
-    ({ timeMs }) => !isKeptAfterRestore(cluster, timeMs, wallMs),
-  );
+  const expired = expiredExports(stored, clusterUidOf(parts), await policiesOf(parts, store), wallMs);
   await repository.forget(expired.map(({ id }) => id));
 }
 

@@ -3,8 +3,6 @@ import {
   BACKUP_STORES,
   type Backup,
   type BackupStore,
-  CLUSTERS,
-  type Cluster,
   conditionOf,
   type Finding,
   inPhase,
@@ -142,10 +140,4 @@ export function progressOf(parts: BackupParts, type: ResourceType, object: KubeO
     const progress = { bytes, total, bytesPerSecond, etaSeconds: Math.ceil((total - bytes) / bytesPerSecond) };
     patchStatus(parts, type, object, { progress }).catch(() => {});
   };
-}
-
-/** Reads the Cluster from the API server, because the cache would show an etcd restore too late. */
-export async function currentCluster({ caches, client }: BackupParts): Promise<Cluster | undefined> {
-  const cluster = caches.cluster();
-  return cluster && client.get(CLUSTERS, cluster.metadata);
 }

@@ -42,7 +42,7 @@ test("a restore in place of a running guest fails before it asks for the lock", 
   await assert.rejects(restoreInPlace(parts, restore, new AbortController().signal), { reason: "NotStopped" });
 });
 
-test("a cancelled restore in place that an etcd restore brings back is not executed", async () => {
+test("a restore in place that the controllers have failed is not executed", async () => {
   const volumes = [{ name: "root", storageName: "tank", size: "1Gi" }];
   const status = { nodeName: "n1", lastNodeName: "n1", vmid: 100, volumes };
   const guest = {
@@ -50,13 +50,15 @@ test("a cancelled restore in place that an etcd restore brings back is not execu
     spec: { service: { unit: "web.service" }, resources: { memory: "1Gi" }, volumes },
     status,
   };
-  const conditions = [{ type: "StoreWentBack", status: "False", lastTransitionTime: "2026-11-22T00:00:00Z" }];
+  let phase = "Running";
   const { signal } = new AbortController();
   const parts = {
     node: "n1",
     client: {
       get: async ({ kind }) =>
-        ({ Cluster: { status: { conditions } }, Guest: guest, HAResource: { spec: { state: "Stopped" } } })[kind],
+        ({ Restore: { metadata: {}, status: { phase } }, Guest: guest, HAResource: { spec: { state: "Stopped" } } })[
+          kind
+        ],
     },
     host: { readFile: async () => undefined },
     caches: { guest: () => guest, cluster: () => ({}) },
@@ -64,8 +66,8 @@ test("a cancelled restore in place that an etcd restore brings back is not execu
     storages: { of: () => ({}) },
     stopped: { isAtRest: async () => true },
   };
-  const run = (creationTimestamp: string) =>
-    restoreInPlace(parts, { metadata: { creationTimestamp }, spec: {}, status: { guestName: "web1" } }, signal);
-  await assert.rejects(run("2026-11-23T00:00:00Z"), { reason: "BackupNotFound" }, "a new one reads its backup");
-  await assert.rejects(run("2026-11-21T00:00:00Z"), { reason: "NotRestored", message: /etcd was restored/ });
+  const run = () => restoreInPlace(parts, { metadata: {}, spec: {}, status: { guestName: "web1" } }, signal);
+  await assert.rejects(run(), { reason: "BackupNotFound" }, "an open one reads its backup");
+  phase = "Failed";
+  await assert.rejects(run(), { reason: "NotRestored", message: /has ended/ });
 });

@@ -8,7 +8,6 @@ import {
   type Guest,
   HA_RESOURCES,
   implicitResource,
-  predatesRestore,
   RESTORE_ANNOTATION,
   RESTORES,
   type Restore,
@@ -38,7 +37,7 @@ import { isForeign } from "./catalog.ts";
 import { loadedFolder } from "./files.ts";
 import { MANIFESTS_FILE } from "./format.ts";
 import type { WantedBackup } from "./load.ts";
-import { type BackupParts, currentCluster, phaseOf, progressOf, STATE, withStore } from "./parts.ts";
+import { type BackupParts, phaseOf, progressOf, STATE, withStore } from "./parts.ts";
 
 type Volume = GuestDefinition["volumes"][number];
 
@@ -56,10 +55,7 @@ interface Downloaded {
 }
 
 const TIMEOUT_MS = 3_600_000;
-/**
- * A folder with one file per completed in-place Restore, named by uid and containing the vmid. A Restore that reappears
- * from an etcd backup must not roll the guest back again.
- */
+/** A folder with one file per completed in-place Restore, named by uid and containing the vmid, so that none repeats. */
 const RESTORED = `${STATE}/restored`;
 /** A folder with one file per download in progress, named after the vmid. */
 const DOWNLOADS = `${STATE}/downloads`;
@@ -116,7 +112,7 @@ export async function restoreInPlace(parts: BackupParts, restore: Restore, signa
     const [guest, resource] = await Promise.all([client.get(GUESTS, key), client.get(HA_RESOURCES, key)]);
     if (guest === undefined) throw new QuorateError("UnknownGuest", `there is no Guest "${key.name}"`);
     requireOwnDisks(parts, guest);
-    await requireNotRevived(parts, restore);
+    await requireOpen(parts, restore);
     const { spec, status } = resource ?? implicitResource(guest);
     // A requested start waits for the repair of half-restored disks.
     const mayStart = spec.state === "Started" && status?.state !== "Error" && !isRepair;
@@ -147,7 +143,7 @@ export async function restoreInPlace(parts: BackupParts, restore: Restore, signa
     await stopped(guest);
     await parts.stopped.whileStopped(
       key.name,
-      { name, isRepair, confirm: () => requireNotRevived(parts, restore) },
+      { name, isRepair, confirm: () => requireOpen(parts, restore) },
       async () => {
         // Reread the Guest under its lock: it may have moved to another node during the download.
         const now = await client.get(GUESTS, key);
@@ -184,10 +180,11 @@ function requireLocalOrSingle({ namespace, storages }: BackupParts, guest: Guest
     );
 }
 
-/** Refuses a Restore from before an etcd restore: it may have been cancelled, and the guest may have run since. */
-async function requireNotRevived(parts: BackupParts, { metadata }: Restore): Promise<void> {
-  if (predatesRestore(await currentCluster(parts), metadata.creationTimestamp))
-    throw new QuorateError("NotRestored", "etcd was restored, so this Restore may be outdated; create a new one");
+/** Refuses a Restore that was deleted, or that the controllers have failed, since this node's cache listed it. */
+async function requireOpen({ client }: BackupParts, { metadata }: Restore): Promise<void> {
+  const now = await client.get(RESTORES, metadata);
+  if (now?.metadata.uid !== metadata.uid || now?.status?.phase === "Failed")
+    throw new QuorateError("NotRestored", "this Restore has ended meanwhile; create a new one");
 }
 
 /**
