@@ -208,7 +208,6 @@ function scenarioOf({ steps, until, more = {} }: Shown, defect: string): Record<
   return {
     name: defect,
     defect,
-    timings: "quorate",
     setup: {
       nodes: { node1: on, node2: on, node3: on, ...more.nodes },
       services: more.services ?? services,

@@ -52,7 +52,6 @@ async function slip(isDeleted, hosts = ["n1", "n2", "n3"]) {
   };
   const world = await World.make(
     parseScenario({
-      timings: "quorate",
       cluster: { protection: true },
       end_time: END,
       setup: {

@@ -18,7 +18,6 @@ async function play(steps: Readonly<Record<number, Op[]>>, slip?: (world: World)
   const guest = { node: "n1", want: "started", machine: true, volumes: 1, ha_policy: true, policy };
   const all = { 10: [{ op: "service.want", service: stopped, state: "stopped" }], ...steps, 44: [{ op: "delay" }] };
   const scenario = parseScenario({
-    timings: "quorate",
     cluster: { ordinary: true },
     setup: { nodes: { n1: host, n2: host, n3: host }, services: { [stopped]: guest, [running]: guest } },
     steps: Object.values(all),

@@ -419,7 +419,6 @@ function play({ steps, jobs = { node2: daily }, guest, group, groups = {}, polic
   return (defect === undefined ? simulate : untilViolation)(
     parseScenario({
       name: "history",
-      timings: "quorate",
       cluster: { transfer_network: true },
       defect,
       setup: {

@@ -20,7 +20,6 @@ async function play(steps, end, guest = {}) {
   const machine = { node: "node1", machine: true, hot_plug: true, volumes: 1, jobs, ...guest };
   const world = await World.make(
     parseScenario({
-      timings: "quorate",
       cluster: { protection: true },
       end_time: end,
       setup: { nodes: { node1: node, node2: node, node3: node }, services: { [service]: machine } },

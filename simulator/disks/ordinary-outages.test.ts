@@ -79,7 +79,6 @@ function play({ guest = { jobs: { n2: {} } }, steps }: Outage) {
   const host = { power: true, network: true };
   return simulate(
     parseScenario({
-      timings: "quorate",
       cluster: { ordinary: true },
       setup: {
         nodes: { n1: host, n2: host, n3: host },

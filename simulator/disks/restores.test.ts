@@ -37,7 +37,6 @@ function worldOf({ hosts = THREE, guest = DAILY, steps, until, protection = fals
   return makeWorld(
     parseScenario({
       defect,
-      timings: "quorate",
       cluster: { transfer_network: true, qdevice: hosts.length === 2, protection },
       setup: {
         nodes: Object.fromEntries(hosts.map((name) => [name, { power: true, network: true }])),
@@ -734,7 +733,6 @@ if (LONG)
     const nodes = Object.fromEntries(THREE.map((name) => [name, { power: true, network: true }]));
     const world = await makeWorld(
       parseScenario({
-        timings: "quorate",
         cluster: { watchdog_seconds: 40, deadlines: false },
         setup: {
           nodes: { ...nodes, absent: { power: false, network: true, joined: false } },

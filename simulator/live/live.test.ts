@@ -23,7 +23,6 @@ function play(steps, { until, guest = {}, setup = {}, defect = undefined, settle
   return (defect === undefined ? simulate : untilViolation)(
     parseScenario({
       name: "live",
-      timings: "quorate",
       cluster: { transfer_network: true },
       defect,
       setup: {

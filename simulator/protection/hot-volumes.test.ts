@@ -24,7 +24,6 @@ async function play(steps, end, targets = ["node2"], job = {}) {
   const ordered = Object.entries(steps).sort(([a], [b]) => a - b);
   const events = await simulate(
     parseScenario({
-      timings: "quorate",
       cluster: { protection: true },
       settled_at: end - 1,
       end_time: end,

@@ -162,7 +162,6 @@ function scenarioOf({ steps, end, guest }, defect?) {
   const node = { power: true, network: true };
   const machine = { node: "node1", machine: true, volumes: 2, jobs: { node2: { interval: 10 } }, ...guest };
   return parseScenario({
-    timings: "quorate",
     cluster: { protection: true },
     defect,
     settled_at: end - 1,

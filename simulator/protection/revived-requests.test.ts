@@ -31,7 +31,6 @@ async function play(steps, end) {
   const services = { m101: { node: "node1", machine: true, volumes: 1, jobs: {} } };
   const world = await World.make(
     parseScenario({
-      timings: "quorate",
       cluster: { protection: true },
       setup: { nodes: { node1: node, node2: node, node3: node }, services },
       steps: ops.map(([, step]) => [step].flat()),

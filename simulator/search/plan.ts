@@ -76,7 +76,6 @@ export function scenarioFile(plan: Plan, name: string, description: string): Rec
   return {
     name,
     description,
-    timings: "quorate",
     ...(plan.defect === undefined ? {} : { defect: plan.defect }),
     cluster: { deadlines: plan.cluster.ordinary === true, follows_remedies: true, ...plan.cluster },
     setup: {

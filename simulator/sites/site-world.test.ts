@@ -141,9 +141,7 @@ if (LONG)
       };
       const script = { steps: Object.values(steps), step_times: Object.keys(steps).map(Number), end_time: 125 };
       const setup = { nodes, services };
-      const world = await SiteWorld.make(
-        parseScenario({ timings: "quorate", cluster: { protection: true }, setup, ...script }),
-      );
+      const world = await SiteWorld.make(parseScenario({ cluster: { protection: true }, setup, ...script }));
       const pool = world.disks.pool("a1");
       const disk = () => pool.find({ vmid: 100, volume: "disk2" });
       let beforeAddition;

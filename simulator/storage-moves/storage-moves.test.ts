@@ -24,7 +24,7 @@ async function play(steps, end, guest = {}) {
   const machine = { node: "node1", machine: true, hot_plug: true, volumes: 2, writes_every: 1, jobs, ...guest };
   const events = await simulate(
     parseScenario({
-      ...{ timings: "quorate", cluster: { transfer_network: true }, settled_at: end - 1, end_time: end },
+      ...{ cluster: { transfer_network: true }, settled_at: end - 1, end_time: end },
       setup: { nodes: { node1: node, node2: node, node3: node }, services: { [service]: machine } },
       steps: [...Object.values(steps).map((ops) => [ops].flat()), [{ op: "delay" }]],
       step_times: [...Object.keys(steps).map(Number), end - 1],

@@ -25,7 +25,6 @@ export async function play(
   const jobs = { node2: { schedule: "daily", synchronous } };
   const events = await run(
     parseScenario({
-      timings: "quorate",
       cluster: { transfer_network: true, qdevice },
       defect,
       setup: {
