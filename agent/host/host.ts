@@ -3,7 +3,6 @@ import { type ExternalReason, QuorateError, type Reason } from "../../lib/errors
 import type { KeeperTransport } from "../keeper/index.ts";
 import type { Pieces } from "./piece-types.ts";
 import type { Echo, PortEnds, SharedPort } from "./shared-port.ts";
-import type { SystemdBus } from "./systemd-bus.ts";
 
 /**
  * Access to the host's commands and files. It hides whether the agent runs as a systemd unit or in a privileged pod.
@@ -33,8 +32,7 @@ export interface Host {
   readFile(hostPath: string, options?: { maxBytes?: number }): Promise<Buffer | undefined>;
   /** Removes a file; one that is not there is no error. */
   removeFile(hostPath: string): Promise<void>;
-  /** A D-Bus client for the host's systemd, cheaper than `systemctl`. Absent on a simulated host. */
-  readonly systemd?: SystemdBus | undefined;
+  readonly systemd: Systemd;
   readonly folders: Folders;
   /** Overrides the addresses and capacity of the machine that this process runs on, for simulated hosts. */
   readonly hardware?: Hardware | undefined;
@@ -56,6 +54,28 @@ export interface Host {
   readonly isRemote?: true;
   /** An id that changes with every boot, even if the host is a container, where the kernel's boot id does not. */
   bootId(): Promise<string>;
+}
+
+/** The frequent calls to the host's systemd, which start no program. Each throws if systemd does not answer. */
+export interface Systemd {
+  /** Reads each unit's properties atomically, formatted as by `systemctl show --timestamp=unix`. Omits lists. */
+  show(units: readonly string[], properties: readonly string[]): Promise<ReadonlyMap<string, string>[]>;
+  /**
+   * Reads unit properties for frequent polling, caching them until systemd signals a change. For an inactive unit, it
+   * returns only the name, the state and any job.
+   * @param counters service properties that change without a signal, and so are never cached
+   */
+  watch(
+    units: readonly string[],
+    properties: readonly string[],
+    counters?: readonly string[],
+  ): Promise<ReadonlyMap<string, string>[]>;
+  /** Starts a unit, and returns the job's result, such as `done`, `failed` or `timeout`. Throws if systemd refuses. */
+  start(unit: string, timeoutMs: number): Promise<string>;
+  /** Units that systemd has in memory, whatever their state. @param pattern as for `systemctl list-units --all` */
+  list(pattern: string): Promise<{ readonly name: string; readonly active: string }[]>;
+  /** `running`, `degraded`, `stopping`, … as `systemctl is-system-running`. */
+  state(): Promise<string>;
 }
 
 /** Folders and symbolic links of a host. */

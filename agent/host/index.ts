@@ -26,6 +26,7 @@ export {
   type RunOptions,
   type RunResult,
   type SpawnOptions,
+  type Systemd,
   type WriteOptions,
 } from "./host.ts";
 export { type HostLock, takeHostLock } from "./host-lock.ts";
@@ -52,7 +53,6 @@ export {
   restartUnit,
   startUnit,
   stopUnit,
-  unitBlocks,
   unitState,
 } from "./systemd.ts";
 export { acceptNoFollow, connectNoFollow, readEndNoFollow } from "./untrusted-folder.ts";

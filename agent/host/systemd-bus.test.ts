@@ -170,13 +170,13 @@ describe("systemd's socket", () => {
     const seen: string[] = [];
     for (const step of ["inactive", "active", "active", "changed", "inactive", "active"]) {
       [state, changes] = [step.replace("changed", "active"), step === "changed"];
-      const [told] = (await one.watch(["a.service"], names)) ?? [];
+      const [told] = await one.watch(["a.service"], names);
       seen.push(`${told?.get("ActiveState")} ${told?.get("MainPID") ?? 0}`);
     }
     assert.deepEqual(seen, ["inactive 0", "active 1", "active 1", "active 2", "inactive 0", "active 3"]);
   });
 
-  test("a start ends with its own job, or leaves the unit to systemctl", { skip: !isRoot }, async () => {
+  test("a start ends with its own job, or with systemd's refusal", { skip: !isRoot }, async () => {
     const removed = (job: string, result: string) => signal("/", "JobRemoved", "uoss", values(1, job, "a", result));
     await systemd((serial, call) => {
       const [, how] = /(\w+)\.service/.exec(call) ?? [];
@@ -187,10 +187,9 @@ describe("systemd's socket", () => {
       return Buffer.concat([queued, removed("/job/1", "canceled"), removed("/job/2", how)]);
     }, 1000);
     const one = bus();
-    await one.state();
     for (const how of ["done", "failed"]) assert.equal(await one.start(`${how}.service`, 60_000), how);
     assert.equal(await one.start("slow.service", 1), "timeout");
-    assert.equal(await one.start("refused.service", 60_000), undefined);
+    await assert.rejects(one.start("refused.service", 60_000));
     const cut = [one.start("slow.service", 60_000), one.start("close.service", 60_000)];
     assert.deepEqual(await Promise.all(cut), ["disconnected", "disconnected"]);
   });
@@ -207,10 +206,24 @@ describe("systemd's socket", () => {
     assert.equal(sockets.length, 2);
   });
 
-  test("promptly returns nothing if it is missing, refuses, closes, hangs or sends garbage", {
+  test("a refused query neither ends the connection nor is remembered", { skip: !isRoot }, async () => {
+    let reads = 0;
+    await systemd((serial, call) => {
+      const row = values("a.service", "", "loaded", "active", "sub");
+      if (!call.includes("GetAll")) return reply(serial, "a(sssss)", Buffer.concat([values(row.length, 0), row]));
+      const answer = reply(serial, "a{sv}", properties({ ActiveState: "active" }));
+      return ++reads === 1 ? answer.fill(3, 1, 2) : answer;
+    });
+    const [one, names] = [bus(), ["MainPID"]];
+    await assert.rejects(one.watch(["a.service"], names), { reason: "NoAnswer" });
+    assert.equal((await one.watch(["a.service"], names))[0]?.get("ActiveState"), "active");
+    assert.equal(sockets.length, 1);
+  });
+
+  test("fails promptly if it is missing, refuses, closes, hangs or sends garbage", {
     skip: !isRoot,
   }, async () => {
-    assert.equal(await bus().show(["a.service"], ["Id"]), undefined);
+    await assert.rejects(bus().show(["a.service"], ["Id"]), { reason: "NoAnswer", message: /ENOENT/ });
     for (const answer of [
       undefined,
       "close",
@@ -218,7 +231,7 @@ describe("systemd's socket", () => {
       reply(1, "a{sv}", Buffer.from([9, 0, 0, 0])),
     ] as const) {
       await systemd(() => answer);
-      assert.equal(await bus(300).show(["a.service"], ["Id"]), undefined);
+      await assert.rejects(bus(300).show(["a.service"], ["Id"]), { reason: "NoAnswer" });
       for (const socket of sockets.splice(0)) socket.destroy();
       await new Promise((resolve) => server?.close(resolve));
     }

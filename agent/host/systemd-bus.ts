@@ -1,9 +1,12 @@
 import { connect, type Socket } from "node:net";
+import { classify, QuorateError } from "../../lib/errors.ts";
 import { type DbusMessage, type DbusValue, JOB_REMOVED, readMessage, SIGNAL, writeCall } from "./dbus-wire.ts";
+import type { Systemd } from "./host.ts";
 
 /** Systemd's own socket, which `systemctl` of root uses too. */
 export const SYSTEMD_SOCKET = "/run/systemd/private";
-const TIMEOUT_MS = 10_000;
+/** The default of D-Bus clients. Systemd answers nothing while it reloads. */
+const TIMEOUT_MS = 25_000;
 const ERROR = 3;
 /** A start job's result if the connection to systemd is lost. The unit may have started, so do not blindly retry. */
 const DISCONNECTED = "disconnected";
@@ -12,17 +15,8 @@ const ROOT = "/org/freedesktop/systemd1";
 /** The value with which systemd reports an unset 64-bit number. */
 const UNSET = 2n ** 64n - 1n;
 
-/** A unit as `systemctl list-units` shows it. */
-export interface ListedUnit {
-  readonly name: string;
-  readonly active: string;
-}
-
-/**
- * Queries systemd over D-Bus, without starting a program. A method returns undefined if systemd's socket is missing or
- * its answer is not understood. The caller then falls back to `systemctl`.
- */
-export class SystemdBus {
+/** Speaks D-Bus to systemd on its private socket. */
+export class SystemdBus implements Systemd {
   readonly #path: () => string;
   readonly #timeoutMs: number;
   #connection: Connection | undefined;
@@ -33,22 +27,12 @@ export class SystemdBus {
     this.#timeoutMs = options.timeoutMs ?? TIMEOUT_MS;
   }
 
-  /** Reads each unit's properties atomically, formatted as by `systemctl show --timestamp=unix`. Omits lists. */
-  async show(units: readonly string[], properties: readonly string[]): Promise<Map<string, string>[] | undefined> {
-    return this.#tried((connection) => Promise.all(units.map((unit) => propertiesOf(connection, unit, properties))));
+  async show(units: readonly string[], properties: readonly string[]) {
+    return this.#query((connection) => Promise.all(units.map((unit) => propertiesOf(connection, unit, properties))));
   }
 
-  /**
-   * Reads unit properties for frequent polling, caching them until systemd signals a change. For an inactive unit, it
-   * returns only the name, the state and any job.
-   * @param counters service properties that change without a signal, and so are never cached
-   */
-  async watch(
-    units: readonly string[],
-    properties: readonly string[],
-    counters: readonly string[] = [],
-  ): Promise<ReadonlyMap<string, string>[] | undefined> {
-    return this.#tried(async (connection) => {
+  async watch(units: readonly string[], properties: readonly string[], counters: readonly string[] = []) {
+    return this.#query(async (connection) => {
       const [listed] = await connection.call(ROOT, `${NAME}.Manager`, "ListUnitsByNames", [units]);
       const rows = new Map((listed as readonly (readonly string[])[]).map((row) => [row[0], row]));
       const read = async (unit: string) => {
@@ -75,28 +59,19 @@ export class SystemdBus {
     });
   }
 
-  /**
-   * Like `systemctl start`, over a connection that an earlier query opened.
-   * @returns the job's result, such as `done`, `failed` or `timeout`. Undefined if systemd refused the job or was not
-   * reached; the caller can then fall back to `systemctl`, which reports the cause.
-   */
-  async start(unit: string, timeoutMs: number): Promise<string | undefined> {
-    const connection = this.#connection;
-    if (connection === undefined || connection.isClosed) return undefined;
-    return connection.job("StartUnit", unit, timeoutMs);
+  async start(unit: string, timeoutMs: number) {
+    return (await this.#open()).job("StartUnit", unit, timeoutMs);
   }
 
-  /** Units that systemd has in memory, whatever their state. @param pattern as for `systemctl list-units --all` */
-  async list(pattern: string): Promise<ListedUnit[] | undefined> {
-    return this.#tried(async (connection) => {
+  async list(pattern: string) {
+    return this.#query(async (connection) => {
       const [units] = await connection.call(ROOT, `${NAME}.Manager`, "ListUnitsByPatterns", [[], [pattern]]);
       return (units as readonly (readonly string[])[]).map(([name = "", , , active = ""]) => ({ name, active }));
     });
   }
 
-  /** `running`, `degraded`, `stopping`, … as `systemctl is-system-running`. */
-  async state(): Promise<string | undefined> {
-    return this.#tried(async (connection) => {
+  async state() {
+    return this.#query(async (connection) => {
       const [state] = await connection.call(ROOT, "org.freedesktop.DBus.Properties", "Get", [
         `${NAME}.Manager`,
         "SystemState",
@@ -105,21 +80,25 @@ export class SystemdBus {
     });
   }
 
-  async #tried<T>(work: (connection: Connection) => Promise<T>): Promise<T | undefined> {
+  /** @throws QuorateError NoAnswer */
+  async #query<T>(work: (connection: Connection) => Promise<T>): Promise<T> {
+    const earlier = this.#connection?.isClosed ? undefined : this.#connection;
+    const attempt = async () => work(await this.#open());
     // `systemctl daemon-reexec` closes the D-Bus connection, so retry once on a new one.
-    for (const isLast of [false, true]) {
-      const isNew = this.#connection === undefined || this.#connection.isClosed;
-      try {
-        if (this.#connection === undefined || this.#connection.isClosed)
-          this.#connection = await Connection.open(this.#path(), this.#timeoutMs);
-        return await work(this.#connection);
-      } catch {
-        this.#connection?.close(new Error("the connection was closed after an error"));
-        this.#connection = undefined;
-        if (isNew || isLast) return undefined;
-      }
-    }
-    return undefined;
+    return attempt()
+      .catch((error: unknown) => (earlier?.isClosed ? attempt() : Promise.reject(error)))
+      .catch((cause: unknown) => {
+        // The cache may hold the failed read.
+        this.#connection?.unchanged.clear();
+        const message = `the query of systemd failed: ${classify(cause).message}; see systemctl status`;
+        throw new QuorateError("NoAnswer", message, { cause });
+      });
+  }
+
+  #open(): Promise<Connection> {
+    if (this.#connection === undefined || this.#connection.isClosed)
+      this.#connection = new Connection(this.#path(), this.#timeoutMs);
+    return this.#connection.ready();
   }
 }
 
@@ -157,13 +136,7 @@ class Connection {
   #bytes: Buffer = Buffer.alloc(0);
   #serial = 0;
 
-  static async open(path: string, timeoutMs: number): Promise<Connection> {
-    const connection = new Connection(path, timeoutMs);
-    await connection.#greeted.promise;
-    return connection;
-  }
-
-  private constructor(path: string, timeoutMs: number) {
+  constructor(path: string, timeoutMs: number) {
     this.#timeoutMs = timeoutMs;
     this.#socket = connect(path);
     this.#socket.setTimeout(timeoutMs, () => {
@@ -178,6 +151,11 @@ class Connection {
     this.#greeted.promise.catch(() => {});
   }
 
+  async ready(): Promise<this> {
+    await this.#greeted.promise;
+    return this;
+  }
+
   get isClosed(): boolean {
     return this.#socket.destroyed;
   }
@@ -190,11 +168,11 @@ class Connection {
     for (const listener of this.#jobs) void listener();
   }
 
-  /** Queues a systemd job, and waits for its result, such as `done` or `timeout`. Undefined if systemd refuses it. */
-  async job(method: string, unit: string, timeoutMs: number): Promise<string | undefined> {
-    const { promise, resolve } = Promise.withResolvers<string | undefined>();
-    const queued = this.call(ROOT, `${NAME}.Manager`, method, [unit, "replace"]).catch(() =>
-      resolve(this.isClosed ? DISCONNECTED : undefined),
+  /** Queues a systemd job, and waits for its result, such as `done` or `timeout`. Throws if systemd refuses it. */
+  async job(method: string, unit: string, timeoutMs: number): Promise<string> {
+    const { promise, resolve, reject } = Promise.withResolvers<string>();
+    const queued = this.call(ROOT, `${NAME}.Manager`, method, [unit, "replace"]).catch((error: unknown) =>
+      this.isClosed ? resolve(DISCONNECTED) : reject(error),
     );
     // Listen before the systemd job's id is known: `JobRemoved` may arrive together with the reply that has the id.
     const listener = async (removed?: readonly DbusValue[]) => {

@@ -55,10 +55,7 @@ export async function restartUnit(host: Host, name: string, timeoutMs?: number):
 
 /** The unit's ActiveState, or `unknown` if systemd has no such unit. */
 export async function unitState(host: Host, name: string): Promise<UnitState> {
-  const unit = unitName(name);
-  const [properties] =
-    (await host.systemd?.show([unit], ["ActiveState", "LoadState"])) ??
-    unitBlocks((await systemctl(host, ["show", "--property=ActiveState,LoadState", unit])).stdout);
+  const [properties] = await host.systemd.show([unitName(name)], ["ActiveState", "LoadState"]);
   if (properties?.get("LoadState") === "not-found") return "unknown";
   const state = properties?.get("ActiveState");
   const known: readonly UnitState[] = [
@@ -75,21 +72,6 @@ export async function unitState(host: Host, name: string): Promise<UnitState> {
 
 export async function isUnitActive(host: Host, name: string): Promise<boolean> {
   return (await unitState(host, name)) === "active";
-}
-
-/** Splits the output of `systemctl show` for several units. */
-export function unitBlocks(stdout: string): Map<string, string>[] {
-  return stdout
-    .trim()
-    .split(/\n\s*\n/)
-    .map(
-      (block) =>
-        new Map(
-          block
-            .split("\n")
-            .map((line) => [line.slice(0, line.indexOf("=")), line.slice(line.indexOf("=") + 1)] as const),
-        ),
-    );
 }
 
 async function installUnitFile(host: Host, path: string, content: string): Promise<boolean> {

@@ -6,6 +6,7 @@ import {
   type Host,
   type RunOptions,
   type RunResult,
+  type Systemd,
   type WriteOptions,
 } from "../../agent/host/index.ts";
 import type { KeeperTransport } from "../../agent/keeper/index.ts";
@@ -63,6 +64,15 @@ export class SimulatedHost implements Host {
   readonly openPort: Host["openPort"];
   readonly pieces: Host["pieces"];
 
+  readonly systemd: Systemd = {
+    show: (units) => this.#answer(() => units.map((unit) => this.#propertiesOf(unit))),
+    watch: (units) => this.systemd.show(units, []),
+    start: (unit, timeoutMs) => this.run("systemctl", ["start", unit], { timeoutMs }).then(() => "done"),
+    // Simulated guests have no units.
+    list: () => this.#answer(() => []),
+    state: () => this.#answer(() => (this.#parts.goesDown() === undefined ? "running" : "stopping")),
+  };
+
   constructor(parts: SimulatedHostParts, caller: Process) {
     this.#parts = parts;
     this.#caller = caller;
@@ -112,6 +122,20 @@ export class SimulatedHost implements Host {
     return this.#parts.bootId;
   }
 
+  async #answer<T>(read: () => T): Promise<T> {
+    return this.#caller.isDead ? new Promise(() => undefined) : read();
+  }
+
+  #propertiesOf(unit: string): Map<string, string> {
+    const { disk, units } = this.#parts;
+    const isActive = units[unit]?.isActive ?? disk.isThere(`/run/units/${unit}`);
+    const isKnown = isActive || disk.isThere(`/etc/systemd/system/${unit}`) || unit === COROSYNC_UNIT;
+    return new Map([
+      ["ActiveState", isActive ? "active" : "inactive"],
+      ["LoadState", isKnown ? "loaded" : "not-found"],
+    ]);
+  }
+
   #do(command: string, args: readonly string[]): { stdout?: string; exitCode?: number } {
     const { corosync, disk, name, reloadRing } = this.#parts;
     const quorum = quorumState(corosync, name);
@@ -153,13 +177,6 @@ export class SimulatedHost implements Host {
     const started = `/run/units/${unit}`;
     const own = units[unit];
     switch (verb) {
-      case "show": {
-        const isActive = own?.isActive ?? disk.isThere(started);
-        const isKnown = isActive || disk.isThere(`/etc/systemd/system/${unit}`) || unit === COROSYNC_UNIT;
-        return {
-          stdout: `ActiveState=${isActive ? "active" : "inactive"}\nLoadState=${isKnown ? "loaded" : "not-found"}\n`,
-        };
-      }
       case "enable":
         disk.write(`/etc/enabled/${unit}`, "");
         return {};
@@ -181,8 +198,6 @@ export class SimulatedHost implements Host {
       case "poweroff":
         this.#parts.powerOff(1);
         return {};
-      case "is-system-running":
-        return { stdout: goesDown() === undefined ? "running\n" : "stopping\n" };
       case "list-jobs":
         return { stdout: goesDown() === undefined ? "" : `1 ${goesDown()} start running\n` };
       default:

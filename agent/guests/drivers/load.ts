@@ -1,4 +1,4 @@
-import { type Host, unitBlocks } from "../../host/index.ts";
+import type { Host } from "../../host/index.ts";
 
 /** The CPU time that the processes of a unit have used, and the memory that they hold. */
 export interface UnitLoad {
@@ -18,7 +18,6 @@ export interface UnitProcesses {
 
 const PROPERTIES = ["Id", "MainPID", "ControlGroup"];
 const COUNTERS = ["CPUUsageNSec"];
-const TIMEOUT_MS = 15_000;
 /** The tick length of /proc (USER_HZ), which is the same on all current architectures. */
 const TICK_MS = 10;
 /** Mount points of systemd's cgroup hierarchy: unified, hybrid and legacy. */
@@ -27,7 +26,7 @@ const HIERARCHIES = ["/sys/fs/cgroup", "/sys/fs/cgroup/unified", "/sys/fs/cgroup
 /** The CPU time and memory of running systemd units, by unit name. Omits units whose usage cannot be read. */
 export async function unitLoads(host: Host, units: readonly string[]): Promise<Map<string, UnitLoad>> {
   if (units.length === 0) return new Map();
-  const unitProperties = (await host.systemd?.watch(units, PROPERTIES, COUNTERS)) ?? (await show(host, units));
+  const unitProperties = await host.systemd.watch(units, PROPERTIES, COUNTERS);
   const loads = new Map<string, UnitLoad>();
   for (const properties of unitProperties) {
     const value = (name: string) => properties.get(name) ?? "";
@@ -48,11 +47,6 @@ export async function unitLoads(host: Host, units: readonly string[]): Promise<M
     });
   }
   return loads;
-}
-
-async function show(host: Host, units: readonly string[]): Promise<Map<string, string>[]> {
-  const command = ["show", `--property=${[...PROPERTIES, ...COUNTERS].join()}`, "--", ...units];
-  return unitBlocks((await host.run("systemctl", command, { timeoutMs: TIMEOUT_MS })).stdout);
 }
 
 async function processes(host: Host, group: string, mainPid: number): Promise<Omit<UnitProcesses, "mainPid">> {

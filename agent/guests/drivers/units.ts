@@ -1,5 +1,5 @@
 import { classify, QuorateError } from "../../../lib/errors.ts";
-import { type Host, unitBlocks } from "../../host/index.ts";
+import type { Host } from "../../host/index.ts";
 import type { GuestKey, GuestProcess, GuestStatus } from "./driver.ts";
 import { guestOfUnit } from "./names.ts";
 
@@ -12,7 +12,6 @@ const PROPERTIES = [
   "Result",
   "ExecMainStatus",
   "ActiveEnterTimestamp",
-  "Names",
   "SubState",
   "NRestarts",
   "UnitFileState",
@@ -64,25 +63,19 @@ export class HostUnits {
 
   async status(unit: string): Promise<UnitStatus> {
     const status = (await this.statuses([unit])).get(unit);
-    if (status === undefined) throw unknown(unit, new Error("systemctl show did not report its state"));
-    return status;
+    return status ?? unknown(unit)("its answer has no state");
   }
 
   /** Queries systemd for all these units at once. The result is keyed by unit, and omits unreported ones. */
   async statuses(units: readonly string[]): Promise<Map<string, UnitStatus>> {
     const asked = [...new Set(units)];
     if (asked.length === 0) return new Map();
-    const watched = await this.#host.systemd?.watch(asked, PROPERTIES);
-    const blocks = watched ?? (await this.#show(asked));
-    if (blocks.length !== asked.length)
-      throw unknown(asked.join(", "), new Error(`systemctl show reported ${blocks.length} units`));
+    const blocks = await this.#host.systemd.watch(asked, PROPERTIES).catch(unknown(asked.join(", ")));
     const queued = await this.#queuedStarts(blocks);
     return new Map(
       asked.flatMap((unit, i) => {
         const block = blocks[i];
-        // Verify that this block of `systemctl show` output describes this unit. D-Bus results need no such check.
-        const isOfUnit = watched || block?.get("Id") === unit || block?.get("Names")?.split(" ").includes(unit);
-        if (block === undefined || !isOfUnit) return [];
+        if (block === undefined) return [];
         const status = parsed.get(block) ?? statusOf(block, unit);
         parsed.set(block, status);
         if (status === undefined) return [];
@@ -95,7 +88,9 @@ export class HostUnits {
   async #queuedStarts(blocks: readonly ReadonlyMap<string, string>[]): Promise<ReadonlyMap<string, string>[]> {
     const waiting = blocks.filter((block) => block.get("Job") && hasEnded({ active: block.get("ActiveState") }));
     if (waiting.length === 0) return [];
-    const { stdout } = await this.#systemctl("list-jobs", "--full", "--no-legend");
+    const { stdout } = await this.#host
+      .run("systemctl", ["list-jobs", "--full", "--no-legend"], { timeoutMs: TIMEOUT_MS })
+      .catch(unknown("its jobs"));
     // A job that has ended meanwhile may have been a start.
     const stops = [...stdout.matchAll(/^\s*(\d+)\s+\S+\s+stop\s/gm)].map(([, id]) => id);
     return waiting.filter((block) => !stops.includes(block.get("Job")));
@@ -117,11 +112,6 @@ export class HostUnits {
     } catch (error) {
       return guests.map(() => ({ state: "Unknown", message: classify(error).message }));
     }
-  }
-
-  async #show(units: readonly string[]): Promise<Map<string, string>[]> {
-    const properties = `--property=${PROPERTIES.join()}`;
-    return unitBlocks((await this.#systemctl("show", "--timestamp=unix", properties, "--", ...units)).stdout);
   }
 
   /** Starts a transient unit. Its parent is systemd, so it outlives this process. */
@@ -148,7 +138,7 @@ export class HostUnits {
 
   /** Unloads a failed transient unit, which would otherwise keep systemd's system state "degraded". */
   async resetFailed(unit: string): Promise<void> {
-    if ((await this.#host.systemd?.list(unit))?.length === 0) return;
+    if ((await this.#host.systemd.list(unit)).length === 0) return;
     await this.#host.run("systemctl", ["reset-failed", "--", unit], { timeoutMs: TIMEOUT_MS, exitCodes: [0, 1, 5] });
   }
 
@@ -158,11 +148,14 @@ export class HostUnits {
     await this.#host.run("systemctl", args, { timeoutMs: TIMEOUT_MS });
   }
 
-  async change(verb: "start" | "stop", unit: string, timeoutMs: number): Promise<void> {
-    const result = verb === "start" ? await this.#host.systemd?.start(unit, timeoutMs) : undefined;
-    if (result === undefined) await this.#host.run("systemctl", ["--no-ask-password", verb, "--", unit], { timeoutMs });
-    else if (result !== "done" && result !== "skipped")
+  async startInstalled(unit: string, timeoutMs: number): Promise<void> {
+    const result = await this.#host.systemd.start(unit, timeoutMs);
+    if (result !== "done" && result !== "skipped")
       throw new QuorateError("StartFailed", `the start of ${unit} ended with "${result}"; see journalctl -u ${unit}`);
+  }
+
+  async stop(unit: string, timeoutMs: number): Promise<void> {
+    await this.#host.run("systemctl", ["--no-ask-password", "stop", "--", unit], { timeoutMs });
   }
 
   async kill(unit: string, signal: "SIGTERM" | "SIGKILL"): Promise<void> {
@@ -186,22 +179,8 @@ export class HostUnits {
   }
 
   async #notEnded(pattern: string): Promise<string[]> {
-    const units = (await this.#host.systemd?.list(pattern)) ?? (await this.#list(pattern));
+    const units = await this.#host.systemd.list(pattern).catch(unknown(pattern));
     return units.flatMap((unit) => (hasEnded(unit) ? [] : unit.name));
-  }
-
-  async #list(pattern: string): Promise<{ name: string; active: string }[]> {
-    const { stdout } = await this.#systemctl("list-units", "--all", "--plain", "--full", "--no-legend", "--", pattern);
-    return stdout.split("\n").map((line) => {
-      const [name = "", , active = ""] = line.trim().split(/\s+/);
-      return { name, active };
-    });
-  }
-
-  async #systemctl(...args: string[]) {
-    return this.#host.run("systemctl", args, { timeoutMs: TIMEOUT_MS }).catch((error: unknown) => {
-      throw unknown(args.at(-1) ?? "", error);
-    });
   }
 }
 
@@ -231,10 +210,9 @@ function statusOf(value: ReadonlyMap<string, string>, unit: string): UnitStatus 
   };
 }
 
-function unknown(unit: string, cause: unknown): QuorateError {
-  return new QuorateError(
-    "UnitUnknown",
-    `systemd of this host does not report the state of ${unit}: ${classify(cause).message}`,
-    { cause },
-  );
+function unknown(unit: string): (cause: unknown) => never {
+  return (cause) => {
+    const message = `systemd of this host does not report the state of ${unit}: ${classify(cause).message}`;
+    throw new QuorateError("UnitUnknown", message, { cause });
+  };
 }

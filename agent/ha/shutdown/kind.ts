@@ -37,22 +37,12 @@ export async function shutdownKind(host: Host): Promise<HostShutdownKind | undef
 }
 
 export async function isStopping(host: Host): Promise<boolean> {
-  return (await systemState(host)) === "stopping";
+  return (await host.systemd.state()) === "stopping";
 }
 
 /** Whether the host is fully up: not booting, not shutting down, and not in rescue mode. */
 export async function isUp(host: Host): Promise<boolean> {
-  return ["running", "degraded"].includes(await systemState(host));
-}
-
-async function systemState(host: Host): Promise<string> {
-  const reported = await host.systemd?.state();
-  if (reported !== undefined) return reported;
-  const { stdout } = await host.run("systemctl", ["is-system-running"], {
-    timeoutMs: TIMEOUT_MS,
-    exitCodes: [0, 1, 2, 3, 4],
-  });
-  return stdout.trim();
+  return ["running", "degraded"].includes(await host.systemd.state());
 }
 
 /**

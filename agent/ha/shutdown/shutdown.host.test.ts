@@ -20,7 +20,6 @@ import { ManualClock } from "../../../lib/kube/testing/index.ts";
 import { ServiceDriver } from "../../guests/drivers/service/index.ts";
 import { GuestStops } from "../../guests/owner/stops.ts";
 import { type Host, podHost } from "../../host/index.ts";
-import { SystemdBus } from "../../host/systemd-bus.ts";
 import { installShutdownUnit, removeShutdownUnit } from "./install.ts";
 import { answerShutdown, readShutdownRequest } from "./request.ts";
 import { SHUTDOWN_UNIT } from "./unit.ts";
@@ -56,6 +55,7 @@ done
 mount -t tmpfs run /run
 mount -t tmpfs units /etc/systemd/system
 mkdir -p /run/systemd/system /run/user/0 $folder/home
+ln -s /run/user/0/systemd/private /run/systemd/private
 cat >/etc/systemd/system/multi-user.target <<X
 [Unit]
 Requires=basic.target
@@ -146,34 +146,31 @@ describe("a systemd shutdown", { skip: MISSING }, () => {
     const root = `/proc/${manager.pid}/root`;
     for (const [name, text] of Object.entries(units)) writeFileSync(`${root}/etc/systemd/system/${name}.service`, text);
     await systemctl("daemon-reload");
-    const bus = new SystemdBus(() => `${root}/run/user/0/systemd/private`);
-    assert.ok(await bus.state());
     const clock = new ManualClock();
-    for (const systemd of [bus, undefined])
-      for (const name of ["queued", "slow"]) {
-        const [unit, key] = [`${name}.service`, { namespace: "lab", name }];
-        const driver = new ServiceDriver({ host: Object.assign(podHost(manager.pid), { systemd }), clock });
-        const guest = {
-          metadata: key,
-          spec: { service: { unit }, resources: { cpu: 1, memory: "64Mi" } },
-          status: { vmid: 100 },
-        };
-        const caches = { guest: () => guest, subscribe: () => () => {} };
-        const stops = new GuestStops(
-          { namespace: "lab", clock, caches, events: { event: () => {} } },
-          driver,
-          () => false,
-        );
-        const start = stops.abortable(name, undefined, () => driver.start({ ...key, unit }, { disks: [] }));
-        const state = async () => (await driver.states([{ ...key, unit }]))[0].state;
-        await until(`${unit} starts`, async () => (await state()) === "Starting");
-        await clock.advance(120_000);
-        const [{ fault }] = await driver.states([{ ...key, unit }]);
-        assert.equal(fault?.reason, name === "queued" ? "UnitFailed" : undefined);
-        stops.force(name);
-        await assert.rejects(start, { reason: "Aborted" });
-        assert.deepEqual([await state(), await systemctl("list-jobs", "--no-legend", unit)], ["Stopped", ""]);
-      }
+    for (const name of ["queued", "slow"]) {
+      const [unit, key] = [`${name}.service`, { namespace: "lab", name }];
+      const driver = new ServiceDriver({ host, clock });
+      const guest = {
+        metadata: key,
+        spec: { service: { unit }, resources: { cpu: 1, memory: "64Mi" } },
+        status: { vmid: 100 },
+      };
+      const caches = { guest: () => guest, subscribe: () => () => {} };
+      const stops = new GuestStops(
+        { namespace: "lab", clock, caches, events: { event: () => {} } },
+        driver,
+        () => false,
+      );
+      const start = stops.abortable(name, undefined, () => driver.start({ ...key, unit }, { disks: [] }));
+      const state = async () => (await driver.states([{ ...key, unit }]))[0].state;
+      await until(`${unit} starts`, async () => (await state()) === "Starting");
+      await clock.advance(120_000);
+      const [{ fault }] = await driver.states([{ ...key, unit }]);
+      assert.equal(fault?.reason, name === "queued" ? "UnitFailed" : undefined);
+      stops.force(name);
+      await assert.rejects(start, { reason: "Aborted" });
+      assert.deepEqual([await state(), await systemctl("list-jobs", "--no-legend", unit)], ["Stopped", ""]);
+    }
   });
 
   test("waits for the agent; guests and what they need end after that, and nothing new can start", async () => {

@@ -17,6 +17,7 @@ import {
   type WriteOptions,
   writeFileAtomic,
 } from "../index.ts";
+import { systemdByCommands } from "./systemd-by-commands.ts";
 
 /** What a fake command answers: its standard output, a whole result, an error to throw, or a function of the call. */
 export type FakeAnswer =
@@ -35,6 +36,7 @@ export class FakeHost implements Host, Disposable {
   /** The options of each command, by the same index: what was given on standard input, for instance. */
   readonly options: RunOptions[] = [];
   readonly folders = createFolders((path) => this.path(path));
+  readonly systemd = systemdByCommands(this);
   currentBootId = "00000000-0000-4000-8000-000000000001.1";
   readonly #root = mkdtempSync(join(tmpdir(), "quorate-fake-host-"));
   readonly #answers: { words: readonly string[]; answer: FakeAnswer }[] = [];

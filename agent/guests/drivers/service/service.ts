@@ -131,10 +131,10 @@ export class ServiceDriver implements GuestDriver {
     await beforeLaunch?.();
     this.#loops.forget(unit);
     await this.#mark(guest);
-    await this.#units.change("start", unit, START_WITHIN_MS).catch(async (error: unknown) => {
+    await this.#units.startInstalled(unit, START_WITHIN_MS).catch(async (error: unknown) => {
       // Cancel a start that is still queued, or the unit could launch after its reported failure.
       const { isQueued } = (await this.#units.status(unit).catch(() => undefined)) ?? {};
-      if (isQueued) await this.#units.change("stop", unit, KILL_WITHIN_MS).catch(() => {});
+      if (isQueued) await this.#units.stop(unit, KILL_WITHIN_MS).catch(() => {});
       throw new QuorateError("StartFailed", classify(error).message, { cause: error });
     });
   }
@@ -149,7 +149,7 @@ export class ServiceDriver implements GuestDriver {
     const sliceMs = () => Math.max(1, Math.min(ASK_AGAIN_MS, deadline - this.#clock.elapsedMs()));
     // systemd continues a stop whose client has timed out. Short waits let a cancelled move end without a kill.
     while (this.#clock.elapsedMs() < deadline) {
-      await this.#units.change("stop", unit, Math.ceil(sliceMs())).catch(() => {});
+      await this.#units.stop(unit, Math.ceil(sliceMs())).catch(() => {});
       if (await pollUntil(this.#clock, gone, sliceMs(), signal)) break;
     }
     const status = await this.#units.status(unit);
@@ -157,7 +157,7 @@ export class ServiceDriver implements GuestDriver {
     if (!hadEnded && (!hasEnded(status) || status.result === "timeout")) onKill?.();
     if (hasEnded(status)) return;
     await this.#units.kill(unit, "SIGKILL");
-    await this.#units.change("stop", unit, KILL_WITHIN_MS).catch(() => {});
+    await this.#units.stop(unit, KILL_WITHIN_MS).catch(() => {});
     if (!(await gone()))
       throw new QuorateError("StopFailed", `unit ${unit} does not stop; see systemctl status ${unit}`);
   }

@@ -1,5 +1,6 @@
 import type { ChildProcess } from "node:child_process";
 import { CommandError, type Host, type RunOptions, type RunResult } from "../../../host/index.ts";
+import { systemdByCommands } from "../../../host/testing/systemd-by-commands.ts";
 
 interface Unit {
   readonly child: ChildProcess;
@@ -82,7 +83,7 @@ export function withFakeSystemd(
   const silence = (wanted: boolean) => {
     silent = wanted;
   };
-  return { ...host, systemd: undefined, run, calls, silence };
+  return { ...host, systemd: systemdByCommands({ run }), run, calls, silence };
 }
 
 function isActive(unit: Unit | undefined): boolean {

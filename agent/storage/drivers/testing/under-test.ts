@@ -1,10 +1,12 @@
 /**
  * The storage on which the tests of replication run. `QUORATE_STORAGE` chooses it; `make test-long` goes through all.
  */
+
 import assert from "node:assert/strict";
 import { whyNoLab } from "../../../../e2e/lab/index.ts";
 import { ZfsHost } from "../../../../e2e/lab/zfs-host/zfs-host.ts";
 import { type Host, localHost, podHost } from "../../../host/index.ts";
+import { systemdByCommands } from "../../../host/testing/systemd-by-commands.ts";
 import { btrfsMissing, type StorageHost, startBtrfsNode, startZfsFuseHost, zfsFuseMissing } from "./index.ts";
 
 const ZFS = { name: "tank", type: "ZFS", dataset: "tank/guests" } as const;
@@ -72,7 +74,7 @@ export function hostAt(reach: StorageHost["reach"]): Host {
         void (await commands.run("mkdir", ["-p", "-m", mode.toString(8), path], { timeoutMs })),
     },
   };
-  return commands as Host;
+  return { ...commands, systemd: systemdByCommands(commands) } as Host;
 }
 
 const CREATE_POOL = 'truncate -s "$1" /srv/tank; zpool create -m /run/pool tank /srv/tank; zfs create tank/guests';
