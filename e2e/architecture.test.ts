@@ -89,7 +89,7 @@ describe("the architecture rules", () => {
           /^crds\/index\.ts$/,
           /^lib\/(backoff|errors|clock|live-set|log|named|recent-map|remote-clock|text|timestamp)\.ts$/,
           /^node:/,
-          /^(@kubernetes\/client-node(\/dist\/config\.js)?|js-yaml|prom-client\/lib\/\w+\.js|ws)$/,
+          /^(@kubernetes\/client-node|js-yaml|prom-client|ws)$/,
         ],
         because: "it knows the Kubernetes API, and nothing of what is decided",
       },

@@ -1,14 +1,17 @@
 /** bin/plugin.cjs, on a copy of the sources below node_modules, as npm installs them. */
 import assert from "node:assert/strict";
-import { execFileSync } from "node:child_process";
+import { execFile, execFileSync } from "node:child_process";
+import { once } from "node:events";
 import * as fs from "node:fs";
+import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
+import { promisify } from "node:util";
 
 const repository = join(import.meta.dirname, "..");
 
-test("the plugin runs from a cached bundle that follows its sources, and also without a cache", (t) => {
+test("the plugin runs from a cached bundle that follows its sources, and also without a cache", async (t) => {
   const home = fs.mkdtempSync(join(tmpdir(), "quorate-plugin-"));
   t.after(() => fs.rmSync(home, { recursive: true }));
   const root = join(home, "node_modules/quorate");
@@ -38,4 +41,23 @@ test("the plugin runs from a cached bundle that follows its sources, and also wi
   for (const file of cached()) fs.truncateSync(file, 1000);
   assert.match(help(["status"]), /SHOW the cluster/);
   assert.match(help(["status"], { XDG_CACHE_HOME: source }), /SHOW the cluster/);
+
+  // The Kubernetes library and its SOCKS client load only when a kubeconfig needs them.
+  const versions: unknown[] = [];
+  await using proxy = createServer((socket) =>
+    socket.once("data", ([version]: Buffer) => {
+      versions.push(version);
+      socket.destroy();
+    }),
+  );
+  await once(proxy.listen(0, "127.0.0.1"), "listening");
+  const cluster = { server: "https://127.0.0.1:1", "proxy-url": `socks5://127.0.0.1:${proxy.address().port}` };
+  const contexts = [{ name: "x", context: { cluster: "c" } }];
+  fs.writeFileSync(join(home, "config"), JSON.stringify({ clusters: [{ name: "c", cluster }], contexts }));
+  for (const more of [{}, { XDG_CACHE_HOME: source }]) {
+    const env = { PATH: process.env.PATH, HOME: home, KUBECONFIG: join(home, "config"), ...more };
+    const args = ["nodes", "-n", "lab", "--context", "x"];
+    await assert.rejects(promisify(execFile)(join(root, "bin/kubectl-quorate"), args, { env }));
+    assert.equal(versions.splice(0)[0], 5);
+  }
 });

@@ -70,7 +70,7 @@ agent:
   metricsAddress: ""
   resources:
     # On a busy host, pods get CPU in proportion to their requests. This is that of kubeadm's API server.
-    requests: { cpu: 250m, memory: 96Mi }
+    requests: { cpu: 250m, memory: 128Mi }
     # It includes the agent's commands. restic needs the most, in proportion to the size of its store.
     limits: { memory: 2Gi }
   # Which nodes are hosts of a cluster. An agent without a ClusterNode of its name does nothing.

@@ -9,7 +9,7 @@ import { test } from "node:test";
 import { promisify } from "node:util";
 import { bundleProgram } from "./bundle.ts";
 
-test("the bundle authenticates by exec plugin and by token, without the clients that it omits", async () => {
+test("the bundle authenticates by exec plugin, token and OIDC, without the clients that it omits", async () => {
   const folder = mkdtempSync(join(tmpdir(), "quorate-bundle-"));
   const signedInAs: (string | undefined)[] = [];
   const server = createServer((request, response) => {
@@ -32,7 +32,10 @@ test("the bundle authenticates by exec plugin and by token, without the clients 
       args: ["%s", credential],
       interactiveMode: "Never",
     };
-    for (const user of [{ exec }, { token: "of-the-file" }]) {
+    const claims = Buffer.from(JSON.stringify({ exp: 2 ** 33 })).toString("base64url");
+    const idToken = `${claims}.${claims}.signature`;
+    const oidc = { "auth-provider": { name: "oidc", config: { "id-token": idToken } } };
+    for (const user of [{ exec }, { token: "of-the-file" }, oidc]) {
       const kubeconfig = {
         apiVersion: "v1",
         kind: "Config",
@@ -56,7 +59,7 @@ test("the bundle authenticates by exec plugin and by token, without the clients 
         timeout: 60_000,
       }).catch(() => undefined);
     }
-    assert.deepEqual([...new Set(signedInAs)], ["Bearer of-the-program", "Bearer of-the-file"]);
+    assert.deepEqual([...new Set(signedInAs)], ["Bearer of-the-program", "Bearer of-the-file", `Bearer ${idToken}`]);
   } finally {
     server.close();
     rmSync(folder, { recursive: true, force: true });
@@ -78,5 +81,5 @@ test("no part loads a package by itself: in the bundle its names may be one leve
   const sources = globSync(parts, { cwd: root }).filter((file) => !file.endsWith(".test.ts"));
   assert.ok(sources.length > 300);
   const alone = sources.filter((file) => /\bimport\("(?!\.|node:)/.test(readFileSync(join(root, file), "utf8")));
-  assert.deepEqual(alone, ["lib/kube/kubeconfig.ts"], "the bundle replaces this one");
+  assert.deepEqual(alone, []);
 });

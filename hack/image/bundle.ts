@@ -1,6 +1,7 @@
 import { cpSync, existsSync, globSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
 import { build, type Plugin } from "esbuild";
+import { API_CLIENTS, OTHER_METRICS, omit, socksOnDemand } from "../../bin/unused-modules.ts";
 import { pageFiles } from "../../plugin/ui/files.ts";
 
 const repository = join(import.meta.dirname, "../..");
@@ -35,7 +36,7 @@ export async function bundleProgram(
     banner: {
       js: 'import { createRequire as __createRequire } from "node:module"; const require = __createRequire(import.meta.url);',
     },
-    plugins: [checkoutParts, kubeconfigAlone, polyfillFirst, webPage],
+    plugins: [checkoutParts, omit(...API_CLIENTS, OTHER_METRICS), socksOnDemand, plainHttp, polyfillFirst, webPage],
     logLevel: "silent",
   });
   copyKoffi(join(folder, "node_modules"));
@@ -58,23 +59,14 @@ const checkoutParts: Plugin = {
   },
 };
 
-/** Bundles only client-node's kubeconfig parser, as lib/kube/kubeconfig.ts arranges at run time in a checkout. */
-const kubeconfigAlone: Plugin = {
-  name: "kubeconfig-alone",
+/** Makes packages load node:http by `require`, which is faster for the reason that lib/kube/node-http.ts gives. */
+const plainHttp: Plugin = {
+  name: "plain-http",
   setup({ onResolve, onLoad }) {
-    onResolve({ filter: /^\.\/kubeconfig\.ts$/ }, ({ resolveDir }) =>
-      resolveDir === join(repository, "lib/kube")
-        ? { path: join(repository, "node_modules/@kubernetes/client-node/dist/config.js") }
-        : undefined,
+    onResolve({ filter: /^(node:)?http$/ }, ({ importer, kind }) =>
+      kind === "import-statement" && !importer.endsWith(".ts") ? { path: "http", namespace: "required" } : undefined,
     );
-    onResolve({ filter: /^(undici|\.\/gen\/index\.js)$/ }, ({ path, importer }) =>
-      importer.endsWith("/@kubernetes/client-node/dist/config.js") ? { path, namespace: "left-out" } : undefined,
-    );
-    onLoad({ filter: /.*/, namespace: "left-out" }, () => ({
-      contents: ["Agent", "ProxyAgent", "ServerConfiguration", "createConfiguration"]
-        .map((name) => `export function ${name}() { throw new Error("${name} is not in the bundle of Quorate"); }`)
-        .join("\n"),
-    }));
+    onLoad({ filter: /./, namespace: "required" }, () => ({ contents: 'module.exports = require("node:http");' }));
   },
 };
 

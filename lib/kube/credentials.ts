@@ -6,8 +6,9 @@ import { homedir } from "node:os";
 import { delimiter, resolve } from "node:path";
 import { createSecureContext } from "node:tls";
 import type { Clock } from "../clock.ts";
-import { type Cluster, KubeConfig } from "./kubeconfig.ts";
+import type { Cluster } from "./kubeconfig.ts";
 import { mergeFiles, type Selection, selectContext } from "./kubeconfig-files.ts";
+import { newKubeConfig } from "./new-kubeconfig.cjs";
 import http from "./node-http.ts";
 
 /** The current server address, connection pool and credentials for a request. */
@@ -180,7 +181,7 @@ export function findCredentials(path: string | undefined, options: KubeconfigOpt
 }
 
 function inCluster(): Selection {
-  const config = new KubeConfig();
+  const config = newKubeConfig();
   config.loadFromCluster();
   return { config, headers: {} };
 }

@@ -45,7 +45,6 @@ export type { ClientCertificate } from "./credentials.ts";
 export { LeaderElection } from "./election.ts";
 export { type EventInput, EventRecorder } from "./events.ts";
 export { subscribeToFingerprints } from "./fingerprints.ts";
-export { CONFIG_MODULE, standInFor } from "./kubeconfig-stand-ins.ts";
 export {
   createLease,
   leaseEpoch,

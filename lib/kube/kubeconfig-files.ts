@@ -5,7 +5,8 @@ import { dirname, resolve, sep } from "node:path";
 import { loadAll, YAML11_SCHEMA, YAMLException } from "js-yaml";
 import { QuorateError } from "../errors.ts";
 import { decodeText } from "../text.ts";
-import { KubeConfig } from "./kubeconfig.ts";
+import type { KubeConfig } from "./kubeconfig.ts";
+import { newKubeConfig } from "./new-kubeconfig.cjs";
 
 /** The selected kubeconfig context, with its cluster and user. */
 export interface Selection {
@@ -123,7 +124,7 @@ export function selectContext(files: readonly string[], wanted: string | undefin
   const ofCloud = ["azure", "gcp"].includes(provider) ? { token: stored?.["access-token"] } : undefined;
   if (ofCloud && !ofCloud.token)
     throw invalid(`has no token for the auth-provider ${provider} of context "${name}": use the cloud's exec plugin`);
-  const config = new KubeConfig();
+  const config = newKubeConfig();
   config.loadFromString(
     JSON.stringify({
       clusters: [{ name, cluster }],

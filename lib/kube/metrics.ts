@@ -1,10 +1,6 @@
 import type { Server } from "node:http";
 import type { AddressInfo, Socket } from "node:net";
-// Import single files: prom-client's index loads a hundred modules, which would slow every `kubectl quorate` call.
-import Counter from "prom-client/lib/counter.js";
-import Gauge from "prom-client/lib/gauge.js";
-import Histogram from "prom-client/lib/histogram.js";
-import Registry from "prom-client/lib/registry.js";
+import { Counter, collectDefaultMetrics, Gauge, Histogram, Registry } from "prom-client";
 import { RecentMap } from "../recent-map.ts";
 import http from "./node-http.ts";
 
@@ -94,7 +90,6 @@ const CONNECTION_IDLES_MS = 30_000;
 
 /** Serves /metrics, /healthz and /readyz in plain HTTP. @throws when the port is taken. */
 export async function serveHealth(options: HealthServerOptions): Promise<HealthServer> {
-  const { collectDefaultMetrics } = await import("./process-metrics.ts");
   if (registry.getSingleMetric("process_cpu_seconds_total") === undefined)
     collectDefaultMetrics({ register: registry, eventLoopMonitoringPrecision: options.lagEveryMs ?? 10 });
   const server = http.createServer((request, response) => {

@@ -1,0 +1,3 @@
+import type { KubeConfig } from "./kubeconfig.ts";
+
+export function newKubeConfig(): KubeConfig;
