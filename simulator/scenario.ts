@@ -1,6 +1,8 @@
 /** Parses a scenario file: the initial cluster, timed operations and expected results. Applies all defaults. */
+
 import { readFileSync } from "node:fs";
 import { QuorateError } from "../lib/errors.ts";
+import { decodeText } from "../lib/text.ts";
 import { CHOICES, checkScenario, checkService } from "./scenario-schema.ts";
 
 export type Want = "started" | "stopped" | "disabled" | "ignored";
@@ -186,7 +188,7 @@ type Json = Record<string, unknown>;
 export function readScenario(file: string): Scenario {
   let raw: unknown;
   try {
-    raw = JSON.parse(readFileSync(file, "utf8").replace(/^\uFEFF/, ""));
+    raw = JSON.parse(decodeText(readFileSync(file)));
   } catch (error) {
     throw new QuorateError("UnreadableScenario", `scenario "${file}" cannot be read: ${(error as Error).message}`);
   }
