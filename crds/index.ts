@@ -242,7 +242,6 @@ export {
   type NodeData,
   rankAfterFork,
   rankAmong,
-  rankOf,
   UNKNOWN_TIME,
   type UsableData,
   unseenRuns,
@@ -393,5 +392,6 @@ function namespaced(
 }
 
 export { isInternal, schemaOf, type ValidationRule } from "./manifests.ts";
+export { branchFrom, compare, type DataState, isAncestry, isContainedIn, rankOf } from "./rules/ancestry.ts";
 export { fenceTimeouts } from "./rules/fence-timeouts.ts";
 export { toYaml } from "./rules/yaml.ts";

@@ -1868,6 +1868,10 @@ export interface FoundDisk {
    */
   replicaOf?: string;
   /**
+   * Internal. The last branches of the guest's history that these data include. Absent if the stamp names none.
+   */
+  ancestry?: string;
+  /**
    * The synchronous session during which these data were current.
    */
   sessionId?: string;
@@ -4051,6 +4055,10 @@ export interface ChosenData {
    * Its position in that run.
    */
   sequence?: number;
+  /**
+   * Its branches, as the DiskInventory reports them.
+   */
+  ancestry?: string;
   /**
    * It has everything that this run wrote.
    */
@@ -6475,6 +6483,10 @@ export interface DiskReport {
    * Internal. The synchronous session (Guest.status.synchronous.id) that the node confirms for this copy.
    */
   syncId?: string;
+  /**
+   * Internal. The last branches of the guest's history that these data include. Absent if the stamp names none.
+   */
+  ancestry?: string;
   /**
    * Internal. The synchronous session during which these data were current.
    */

@@ -128,6 +128,11 @@ function spansOf(state: DataState): Span[] {
     const [branch = "", point] = entry.split("@");
     if (point === undefined) return { branch, run: own, end: rankOf(withEnd(state)), isTip: true };
     const [run = 0, sequence] = point.split(".").map(Number);
-    return { branch, run, end: rankOf(sequence === undefined ? { run, final: true } : { run, sequence }), isTip: false };
+    return {
+      branch,
+      run,
+      end: rankOf(sequence === undefined ? { run, final: true } : { run, sequence }),
+      isTip: false,
+    };
   });
 }

@@ -1,7 +1,8 @@
 /** Decides which of a guest's disks and copies neither the guest nor a ReplicationJob uses. Pure. */
 import type { DiskInventory, DiskReport, Guest, ReplicationJob } from "../types.ts";
+import { rankOf } from "./ancestry.ts";
 import { awaitsImport, nodeOfDisk, volumesOf } from "./guest-disks.ts";
-import { disksOf, rankOf } from "./newest-data.ts";
+import { disksOf } from "./newest-data.ts";
 import { awaitsTemplate } from "./templates.ts";
 
 export function isRemovedVolume(guest: Guest, volume: string): boolean {

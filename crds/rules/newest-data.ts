@@ -10,6 +10,7 @@ import type {
   GuestVolume,
   ReplicationJob,
 } from "../types.ts";
+import { rankOf } from "./ancestry.ts";
 import { awaitsImport, isNewestOn, newVolumes, requiredVolumes, uidsOf, volumesOf } from "./guest-disks.ts";
 import { MAX_RUN, predatesRestore } from "./ledger.ts";
 import { isSealed, precedesSealed, syncInForce } from "./sync.ts";
@@ -53,8 +54,6 @@ export type NodeData = UsableData | NoData;
 export const UNKNOWN_TIME = 1;
 
 export const NEWEST: UsableData = { is: "Newest", rank: Infinity, time: Infinity, chosen: { newest: true } };
-/** Copies are ordered by `run number * RUN_RANKS + snapshot number`, so this must exceed any snapshot number. */
-const RUN_RANKS = 2 ** 32;
 
 /** The guest's current or last run number. Undefined if a release that assigned none started it. */
 export function currentRun({ status }: Guest): number | undefined {
@@ -212,11 +211,6 @@ function usable(
   const time = dataTime === undefined || isInFuture(dataTime, wallMs) ? UNKNOWN_TIME : Date.parse(dataTime);
   const sessions = { ...(sessionId && { sessionId }), ...(includedSessionIds && { includedSessionIds }) };
   return { is: "Older", rank: rankOf(chosen), time, chosen, ...sessions };
-}
-
-/** Orders a guest's copies by run number, then by the snapshot's number within that guest run. Higher is newer. */
-export function rankOf({ run = 0, sequence = 0, final }: ChosenData): number {
-  return run * RUN_RANKS + (final === true ? RUN_RANKS - 1 : sequence);
 }
 
 /**

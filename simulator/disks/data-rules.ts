@@ -3,6 +3,7 @@
  * a status. A failure becomes an event of class `violation`:
  *
  * - data.wrong-report: the DiskInventory of a healthy node differs from its pool.
+ * - data.wrong-ancestry: stamps show data as an ancestor of others that lack one of its writes.
  * - data.not-newest: a guest started without writes that a healthy node has.
  * - data.too-old: it lost more than `maxDataAgeSeconds`, and nobody consented. A guest without HA may lose nothing.
  * - data.lost-without-consent: it lost writes that HA may not give up by itself. See loss-consent.ts.
@@ -57,6 +58,7 @@ import { type Content, includes, missingSpan, numberOf } from "./records.ts";
 import { Removals } from "./removals.ts";
 import { pendingFailover, ShownLosses } from "./shown-losses.ts";
 import { stoppedToWait } from "./stopped-to-wait.ts";
+import { wrongAncestor } from "./true-ancestry.ts";
 import { TrueReports } from "./true-reports.ts";
 
 interface Holder {
@@ -119,6 +121,7 @@ export class DataRules implements DiskObserver {
       this.#consent.check(guest);
       this.#lateStart.check(guest, this.#resource(guest), () => this.#usable(guest));
       for (const wrong of this.#reports.compare(guest)) this.#judge.check("data.wrong-report", guest.name, wrong);
+      this.#judge.check("data.wrong-ancestry", guest.name, wrongAncestor(guest, this.#world));
       for (const late of heldBack(guest, this.#world, this.health))
         this.#judge.check("data.held-back", guest.name, late);
       this.#lastWrites.check(guest);

@@ -14,7 +14,7 @@ import { SILENCE_MS } from "../../agent/peer/index.ts";
 import {
   type Stamp,
   type StorageDriver,
-  stampOfRun,
+  stampOfArrival,
   stampOfSalvaged,
   type VolumeId,
 } from "../../agent/storage/drivers/index.ts";
@@ -221,7 +221,7 @@ export class MemoryMechanics implements Mechanics {
     await this.#step("resume", move);
     this.#receives.delete(move.guest);
     await this.#keep(move, ({ snapshots }) =>
-      stampOfRun(move.run, this.#options.clock.wallMs(), snapshots.at(-1)?.stamp),
+      stampOfArrival(move, this.#options.clock.wallMs(), snapshots.at(-1)?.stamp),
     );
     this.#resume(move);
     onRunning?.();

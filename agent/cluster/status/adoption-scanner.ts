@@ -180,12 +180,13 @@ export class AdoptionScanner {
 
 function lineageOf(storageName: string, state: VolumeState | undefined): Partial<FoundDisk> {
   if (state?.exists !== true) return {};
-  const { run, sequence, final, dataTime, sessionId, includedSessionIds } =
+  const { run, sequence, final, ancestry, dataTime, sessionId, includedSessionIds } =
     diskReports([{ storageName, state }], undefined)[0] ?? {};
   const lineage = {
     run,
     sequence,
     final,
+    ancestry,
     dataTime,
     sessionId,
     includedSessionIds,

@@ -116,7 +116,7 @@ export class GuestOwner {
     permit: StartPermit,
     chosen: ChosenData | undefined,
   ): Promise<void> {
-    const { host, namespace, guestRecords, storages, drivers, checks } = this.#options;
+    const { node, host, namespace, guestRecords, inventory, storages, drivers, checks } = this.#options;
     checks.beforeRead(name);
     const guest = await permit.confirm(name, command);
     if (await runsHere(drivers, guestDefinition(guest, namespace))) return;
@@ -151,12 +151,15 @@ export class GuestOwner {
         throw error;
       });
       const volumes = storages.localVolumes(this.#options.guest(name) ?? known);
-      await stampRun(volumes, run, this.#options, guest.status?.synchronous !== undefined);
+      await stampRun(known, volumes, run, this.#options, guest.status?.synchronous !== undefined);
       checks.beforeLaunch(name);
     };
     try {
       await permit.announce(name, signal);
       if (definition.volumes.length > 0) lastRead = await permit.confirm(name, command, guest);
+      // An adoption can choose copies. Their own stamps may be left from an earlier run on this node.
+      if (guest.status?.lastNodeName === node && inventory.disksOf(known).some(({ role }) => role === "Copy"))
+        await activateAll(storages.localVolumes(known), known, this.#options);
       const disks = await activateVolumes(host, definition, storage);
       await drivers.start(definition, { disks, media, signal, beforeLaunch, isHeld: this.#options.sync.pauses(known) });
     } finally {
@@ -316,7 +319,7 @@ export class GuestOwner {
     const guest = this.#owned(name);
     if (guest.status?.lastNodeName === node) {
       const behind = unstamped(guest, inventory.disksOf(guest), this.#options);
-      await stampRun(behind, currentRun(guest), this.#options);
+      await stampRun(guest, behind, currentRun(guest), this.#options);
       await finalizePromoted(guest, inventory.disksOf(guest), this.#options);
       if (behind.length > 0) await inventory.flush();
     } else if ((await dataHere(guest, inventory)).is === "Newest" && currentRun(guest) !== undefined) {

@@ -265,7 +265,7 @@ export class HotVolumes {
     const run = currentRun(guest);
     for (const ref of storages.localVolumes(guest).filter((each) => each.volume === volume)) {
       const [{ stamp = undefined } = {}] = (await storages.of(ref.storage)?.inspect([ref])) ?? [];
-      if (stamp?.run !== run || stamp?.sequence !== 0) await stampRun([ref], run, this.#options);
+      if (stamp?.run !== run || stamp?.sequence !== 0) await stampRun(guest, [ref], run, this.#options);
     }
   }
 

@@ -4,6 +4,7 @@ import { QuorateError } from "../../../lib/errors.ts";
 import type { NodeContext } from "../../context.ts";
 import { mapSettled } from "../../runtime/index.ts";
 import {
+  ancestryAfter,
   type GuestVolume,
   idleStamp,
   inheritedSessions,
@@ -11,6 +12,7 @@ import {
   nextStamp,
   requireDriver,
   restamp,
+  type Stamp,
   type Storages,
   snapshotName,
   stampOfRun,
@@ -22,21 +24,33 @@ interface Parts extends Pick<NodeContext, "node" | "clock"> {
 }
 
 /**
- * Stamps the disks with the run number. Call it once Guest.status has that number, before their data change.
+ * Stamps some of the guest's disks with the run number and its branch. Call it once Guest.status has that number, before
+ * their data change.
  * @param inheritsSessions the run continues from the disks' data, which may include synchronous sessions
  */
 export async function stampRun(
+  guest: Guest,
   volumes: readonly GuestVolume[],
   run: number | undefined,
-  { clock, storages }: Parts,
+  { clock, random = Math.random, storages }: Parts & Pick<NodeContext, "random">,
   inheritsSessions = false,
 ): Promise<void> {
-  if (run === undefined) return;
-  const stamp = stampOfRun(run, clock.wallMs());
+  if (run === undefined || volumes.length === 0) return;
+  const stamp = stampOfRun(run, clock.wallMs(), ancestryAfter(await firstStamp(guest, storages), random));
   if (inheritsSessions) return restamp(storages, volumes, (before) => ({ ...stamp, ...inheritedSessions(before) }));
   await mapSettled(volumes, async (volume) => {
     await requireDriver(storages, volume).replication?.stamp(volume, stamp);
   });
+}
+
+/** All disks of a guest share one ancestry. It is that of the first, because others come and go. */
+async function firstStamp(guest: Guest, storages: Parts["storages"]): Promise<Stamp | undefined> {
+  for (const volume of storages.localVolumes(guest)) {
+    const [state] = (await storages.of(volume.storage)?.inspect([volume])) ?? [];
+    const stamp = state?.stamp ?? state?.versions.findLast(({ stamp }) => stamp)?.stamp;
+    if (stamp !== undefined) return stamp;
+  }
+  return undefined;
 }
 
 /**

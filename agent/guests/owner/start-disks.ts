@@ -23,7 +23,8 @@ import { turnIntoCopy } from "./lineage.ts";
 import { isTakenOver, markReplaced, readTakeOver, removeTakeOver, takeOverOf, writeTakeOver } from "./take-over.ts";
 import { withoutUnusedGaps } from "./unused-volumes.ts";
 
-export interface StartDisksOptions extends Pick<NodeContext, "node" | "namespace" | "host" | "clock" | "log"> {
+export interface StartDisksOptions
+  extends Pick<NodeContext, "node" | "namespace" | "host" | "clock" | "log" | "random"> {
   readonly drivers: Pick<Guests, "provision">;
   readonly storages: Pick<Storages, "of" | "localVolumes">;
 }

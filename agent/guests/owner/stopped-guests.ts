@@ -71,7 +71,7 @@ export function stoppedGuests(
     // guest is bound to this node and also last ran here, because another node could have newer data.
     if (guest.status?.nodeName !== node || guest.status.lastNodeName !== node) return;
     const volumes = storages.localVolumes(guest).filter(({ volume }) => isNewestOn(node, guest, volume));
-    await stampRun(volumes, await options.holds(guest, true), options);
+    await stampRun(guest, volumes, await options.holds(guest, true), options);
   };
   return {
     isAtRest: async (guest) => {

@@ -1,5 +1,5 @@
 import type { ReplicationJobSpec } from "../../../crds/index.ts";
-import { isSealed } from "../../../crds/index.ts";
+import { isContainedIn, isSealed } from "../../../crds/index.ts";
 import {
   type Ability,
   isRetainedId,
@@ -219,7 +219,7 @@ function beyondBase(source: VolumeState, target: VolumeState, base: Snapshot): B
     if (isWritten(target)) return newer.length === 0 && mayBeRollbackArtifact(target) ? "KeepIfWritten" : "Keep";
     return newer.length === 0 ? "Nothing" : "KeepIfWritten";
   }
-  if (hasEnded) return areSuperseded(newer, base, source, target) ? "RollBack" : "Keep";
+  if (hasEnded) return areDisposable(newer, source, target) ? "RollBack" : "Keep";
   // A standby's extra snapshots are no conflict if this site sent them, and then pruned its own. That is so if they
   // have the same mirror epoch as the base, because only one site sends in each epoch.
   const { epoch } = base.stamp ?? {};
@@ -254,16 +254,10 @@ function isAbandonedFailover({ id, replicaOf, stamp }: VolumeState, newer: reado
   return isSealed(last) && newer.some((one) => one.job === `${id.vmid}-0` && isSame(one.stamp));
 }
 
-/**
- * Whether the copy's snapshots after the base can be discarded: they were taken while the guest was migrating live to
- * the current source node, whose disk therefore has all their data. Always false for a mirror's standby copy.
- */
-function areSuperseded(newer: readonly Snapshot[], base: Snapshot, { stamp }: VolumeState, copy: VolumeState): boolean {
-  if (stamp?.continues === undefined || isRetainedId(copy.replicaOf) || isWritten(copy)) return false;
-  // Require that the base, too, is from the guest run that was migrated (`stamp.continues`). An etcd restore can repeat
-  // run numbers, so the newer snapshots alone could match by coincidence.
-  if (base.stamp?.run !== stamp.continues) return false;
-  return newer.every((one) => one.job !== undefined && !isUserId(one.job) && one.stamp?.run === stamp.continues);
+/** Whether the source's disk has all data of these snapshots of a copy, and neither a user nor a mirror needs them. */
+function areDisposable(newer: readonly Snapshot[], { replicaOf, stamp }: VolumeState, copy: VolumeState): boolean {
+  if (replicaOf !== undefined || stamp === undefined || isRetainedId(copy.replicaOf) || isWritten(copy)) return false;
+  return newer.every((one) => one.job !== undefined && !isUserId(one.job) && isContainedIn(one.stamp ?? {}, stamp));
 }
 
 /** Whether to save the target's changes as a recovery point and retry, if they make an incremental receive fail. */

@@ -113,7 +113,7 @@ export function stampOfClones(
   // confirmed copy would rewrite the DiskInventory.
   const readMs = copy.isConfirmed ? 0 : askedWallMs - (doubt ? 2 * LONGEST_GAP_MS : 0);
   const time = rfc3339(Math.max(Date.parse(dataTime), readMs));
-  const stamp = stampOfSalvaged({ run, sequence, dataTime }, time, isEarlier ? seconds : 0);
+  const stamp = stampOfSalvaged({ ...snapshot, run, sequence }, time, isEarlier ? seconds : 0);
   return { ...stamp, sessionId, ...afterSession({ ...snapshot, sessionId }) };
 }
 

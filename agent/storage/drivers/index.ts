@@ -55,12 +55,14 @@ export { openScratch, removeScratch } from "./scratch.ts";
 export { ANY_NODE, type CopyMark, isSnapshotId, type Snapshot, type SnapshotRef } from "./snapshot.ts";
 export {
   afterSession,
+  ancestryAfter,
   asStamp,
   hasSessions,
   inheritedSessions,
   isInterim,
   nextStamp,
   type Stamp,
+  stampOfArrival,
   stampOfRun,
   stampOfSalvaged,
   withoutInterim,

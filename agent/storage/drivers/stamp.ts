@@ -2,7 +2,8 @@
  * A stamp records how recent the data of a disk or snapshot is: which run of the guest (counted by its starts) wrote
  * it, and how far into that run it reaches. Drivers store stamps, and never interpret them.
  */
-import { MAX_RUN, rankOf } from "../../../crds/index.ts";
+import { createHash } from "node:crypto";
+import { branchFrom, isAncestry, isSealed, MAX_RUN, rankOf } from "../../../crds/index.ts";
 import { rfc3339 } from "../../../lib/kube/index.ts";
 import type { JobId } from "./names.ts";
 
@@ -19,8 +20,8 @@ export interface Stamp {
   readonly dataTime: string;
   /** For a mirror's snapshot: the time of its data by the sending site's clock, if that differs from `dataTime`. */
   readonly sourceDataTime?: string;
-  /** Set on a disk received by live migration: the earlier guest run whose writes it fully includes. */
-  readonly continues?: number;
+  /** The last branches of the guest's history that the data include. See `compare`. */
+  readonly ancestry?: string;
   /** For a mirror's snapshot: `GuestMirror.status.epoch` at the site that took it. */
   readonly epoch?: number;
   /** The manifest of the replication run that took the snapshot: its volumes, sorted. */
@@ -65,10 +66,29 @@ function sessionsIn({ sessionId, includedSessionIds: ids }: Partial<Record<keyof
 
 const MAX_SEQUENCE = 2 ** 32 - 2;
 
-/** The stamp of a disk that the guest is about to write to. @param migrated a live migration's last snapshot */
-export function stampOfRun(run: number, wallMs: number, migrated?: Stamp): Stamp {
-  const descent = migrated && { continues: migrated.run, ...afterSession(migrated) };
-  return { run, sequence: 0, dataTime: rfc3339(wallMs), ...descent };
+/** The stamp of a disk that the guest is about to write to. */
+export function stampOfRun(run: number, wallMs: number, ancestry?: string): Stamp {
+  return { run, sequence: 0, dataTime: rfc3339(wallMs), ...(ancestry && { ancestry }) };
+}
+
+/** The ancestry of a run that starts from data with this stamp. Only the disk that wrote a named branch continues it. */
+export function ancestryAfter(stamp: Stamp | undefined, random: () => number): string {
+  const { ancestry = "" } = stamp ?? {};
+  const isWriter = stamp?.sequence === 0 && !isSealed(stamp);
+  return isWriter && /\w$/.test(ancestry) ? ancestry : branchFrom(stamp, random());
+}
+
+/**
+ * The stamp of a disk that a live migration has filled. The migration names the branch, so that all disks agree even
+ * if the agent restarts between two of them.
+ * @param last the stamp of the migration's last snapshot
+ */
+export function stampOfArrival(move: { run: number; uid: string }, wallMs: number, last: Stamp | undefined): Stamp {
+  const random = createHash("sha256").update(`${move.uid} ${move.run}`).digest().readUInt32BE() / 2 ** 32;
+  return {
+    ...stampOfRun(move.run, wallMs, branchFrom(last && { ...last, final: true }, random)),
+    ...afterSession(last),
+  };
 }
 
 /**
@@ -76,8 +96,9 @@ export function stampOfRun(run: number, wallMs: number, migrated?: Stamp): Stamp
  * @param secondsSince for how long it got them. The stamp's `sequence` advances by as much, so that the copy counts as
  * newer than any snapshot that the source took meanwhile
  */
-export function stampOfSalvaged({ run, sequence }: Stamp, dataTime: string, secondsSince = 0): Stamp {
-  return { run, sequence: Math.min(sequence + secondsSince + 1, MAX_SEQUENCE), dataTime };
+export function stampOfSalvaged(last: Pick<Stamp, "run" | "sequence" | "ancestry">, dataTime: string, secondsSince = 0): Stamp {
+  const sequence = Math.min(last.sequence + secondsSince + 1, MAX_SEQUENCE);
+  return { run: last.run, sequence, ...ancestryIn(last), dataTime };
 }
 
 interface Stamped {
@@ -135,20 +156,20 @@ export function nextStamp(
   const end = atRest && { final: true as const, ...afterSession(sessions) };
   // Sites compare their data by time, so writes since the last snapshot need a later one. No guest fails over in 1 s.
   const knownMs = Date.parse(last.dataTime) + (last.final ? 0 : 1000);
-  return { run, sequence, ...sessions, ...end, dataTime: rfc3339(mayBeStale ? knownMs : wallMs) };
+  return { run, sequence, ...ancestryIn(own), ...sessions, ...end, dataTime: rfc3339(mayBeStale ? knownMs : wallMs) };
 }
 
 /** Validates a stamp read from a disk or received from another node. Undefined if it is malformed. */
 export function asStamp(value: unknown): Stamp | undefined {
   const fields = (value ?? {}) as Record<string, unknown>;
-  const { run, sequence, final, interim, dataTime, sourceDataTime, epoch, volumes, continues } = fields;
+  const { run, sequence, final, interim, dataTime, sourceDataTime, epoch, volumes } = fields;
   const [time, sourceTime] = [timeOf(dataTime), timeOf(sourceDataTime)];
   if (!isWithin(run, 1, MAX_RUN) || !isWithin(sequence, 0, MAX_SEQUENCE) || Number.isNaN(time)) return undefined;
   const ofMirror = isWithin(epoch, 1, Number.MAX_SAFE_INTEGER) && {
     epoch,
     ...(!Number.isNaN(sourceTime) && sourceTime !== time && { sourceDataTime: rfc3339(sourceTime) }),
   };
-  const descent = { ...(isWithin(continues, 1, MAX_RUN) && { continues }), ...sessionsIn(fields) };
+  const descent = { ...ancestryIn(fields), ...sessionsIn(fields) };
   const flags: Partial<Stamp> = { ...(final === true && { final }), ...(interim === true && { interim }) };
   const count = (ofMirror || hasSessions(descent)) && isWithin(volumes, 1, MAX_RUN) && { volumes };
   return { run, sequence, ...flags, dataTime: rfc3339(time), ...ofMirror, ...count, ...manifestIn(fields), ...descent };
@@ -161,6 +182,12 @@ function manifestIn({ volumeNames: names }: Record<string, unknown>): Pick<Stamp
   const isName = (name: unknown): name is string => typeof name === "string" && /^[a-z0-9-]{1,63}$/.test(name);
   const isList = Array.isArray(names) && isWithin(names.length, 1, MAX_VOLUMES) && names.every(isName);
   return isList ? { volumeNames: names } : {};
+}
+
+/** The valid ancestry of a stamp. Up to 0.3.0, a live migration stored the run that it had ended as `continues`. */
+function ancestryIn({ ancestry, continues }: { ancestry?: unknown; continues?: unknown }): Pick<Stamp, "ancestry"> {
+  if (isAncestry(ancestry)) return { ancestry };
+  return isWithin(continues, 1, MAX_RUN) ? { ancestry: `@${continues},` } : {};
 }
 
 function timeOf(value: unknown): number {

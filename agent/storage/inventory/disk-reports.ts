@@ -123,8 +123,9 @@ function ofOwnDisk({ stamp, versions }: VolumeState): Lineage {
   if (stamp.sequence > 0) return { ...withoutEpoch(stamp), ...(newest && { snapshotName: newest.name }) };
   const { dataTime } = newest?.stamp?.run === stamp.run ? newest.stamp : stamp;
   // Promoted clones stay recognizable until the guest has started from them.
-  const { sessionId = "", includedSessionIds = [] } = stamp;
-  return { run: stamp.run, final: true, dataTime, ...(isSealed(stamp) && { sessionId, includedSessionIds }) };
+  const { sessionId = "", includedSessionIds = [], ancestry } = stamp;
+  const sessions = isSealed(stamp) && { sessionId, includedSessionIds };
+  return { run: stamp.run, final: true, dataTime, ...(ancestry && { ancestry }), ...sessions };
 }
 
 function withoutEpoch(stamp: Stamp): Lineage {

@@ -3,7 +3,7 @@ import { classify, QuorateError } from "../../../../lib/errors.ts";
 import type { Collaborators, ContextOf } from "../../../context.ts";
 import type { Channel } from "../../../peer/index.ts";
 import { KeyedMutex, mapSettled } from "../../../runtime/index.ts";
-import { stampOfRun, stampOfSalvaged, type VolumeRef } from "../../../storage/drivers/index.ts";
+import { stampOfArrival, stampOfSalvaged, type VolumeRef } from "../../../storage/drivers/index.ts";
 import {
   type Answer,
   CATCH_UP_MS,
@@ -177,7 +177,7 @@ export class HostMechanics implements Mechanics {
       replication.arrivedLive(move.guest);
       const wallMs = clock.wallMs();
       if (onRunning !== undefined) await clock.sleep(CATCH_UP_MS);
-      await this.#disks(move).keep(({ versions }) => stampOfRun(move.run, wallMs, versions.at(-1)?.stamp));
+      await this.#disks(move).keep(({ versions }) => stampOfArrival(move, wallMs, versions.at(-1)?.stamp));
     });
   }
 

@@ -1010,6 +1010,10 @@ spec:
                             type: string
                             maxLength: 63
                             description: The job whose copy it is; absent for a disk of its own.
+                          ancestry:
+                            type: string
+                            maxLength: 160
+                            description: Internal. The last branches of the guest's history that these data include. Absent if the stamp names none.
                           sessionId:
                             type: string
                             maxLength: 64
@@ -1152,6 +1156,10 @@ spec:
                             type: string
                             maxLength: 63
                             description: The job whose copy it is; absent for a disk of its own.
+                          ancestry:
+                            type: string
+                            maxLength: 160
+                            description: Internal. The last branches of the guest's history that these data include. Absent if the stamp names none.
                           sessionId:
                             type: string
                             maxLength: 64

@@ -166,6 +166,10 @@ spec:
                         type: string
                         maxLength: 64
                         description: Internal. The synchronous session (Guest.status.synchronous.id) that the node confirms for this copy.
+                      ancestry:
+                        type: string
+                        maxLength: 160
+                        description: Internal. The last branches of the guest's history that these data include. Absent if the stamp names none.
                       sessionId:
                         type: string
                         maxLength: 64

@@ -2511,6 +2511,10 @@ spec:
                               type: integer
                               format: int64
                               description: Its position in that run.
+                            ancestry:
+                              type: string
+                              maxLength: 160
+                              description: Its branches, as the DiskInventory reports them.
                             final:
                               type: boolean
                               description: It has everything that this run wrote.
