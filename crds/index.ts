@@ -240,8 +240,7 @@ export {
   mayNeedSyncCopy,
   NEWEST,
   type NodeData,
-  rankAfterFork,
-  rankAmong,
+  stateOn,
   UNKNOWN_TIME,
   type UsableData,
   unseenRuns,
@@ -392,6 +391,15 @@ function namespaced(
 }
 
 export { isInternal, schemaOf, type ValidationRule } from "./manifests.ts";
-export { branchFrom, compare, type DataState, isAncestry, isContainedIn, rankOf } from "./rules/ancestry.ts";
+export {
+  branchFrom,
+  compare,
+  type DataState,
+  isAncestry,
+  isContainedIn,
+  isFurther,
+  rankOf,
+  supersedes,
+} from "./rules/ancestry.ts";
 export { fenceTimeouts } from "./rules/fence-timeouts.ts";
 export { toYaml } from "./rules/yaml.ts";

@@ -18,5 +18,17 @@ test("the disks of a failed start do not outrank a newer copy", () => {
 test("promoted clones do not outrank the first snapshot after their session", () => {
   const later = { sequence: 11, includedSessionIds: ["a"] };
   const disks = [disk("n2", { ...later, sessionId: "a" }), disk("n3", { ...later, replicaOf: "100-3" })];
-  assert.match(homeOf(guest, [], disks, undefined).problem, /n3 has a copy.*n2 has its own disks/);
+  assert.match(homeOf(guest, [], disks, undefined).problem, /n2 has its own disks.*n3 has a copy/);
+});
+
+test("a failover's disks replace the end of the failed run, and other diverged disks wait for a choice", () => {
+  const ran = (node, run, ancestry) => disk(node, { run, final: true, ancestry });
+  const failedOver = ran("n2", 7, "x@5.10,y");
+  assert.deepEqual(homeOf(guest, [], [ran("n1", 5, "x"), failedOver], undefined), { node: "n2", run: 7 });
+  for (const run of [6, 7, 9]) {
+    const disks = [ran("n1", run, "x"), failedOver];
+    assert.match(homeOf(guest, [], disks, undefined).problem, /have diverged.*adopt db1 .* --node NODE/);
+    for (const node of ["n1", "n2"])
+      assert.deepEqual(homeOf(guest, [], disks, node), { node, run: Math.max(run, 7) + 1 });
+  }
 });

@@ -1,11 +1,11 @@
 /** Chooses the node for a stopped guest that lost its binding, by comparing the stamps of its disks. Pure. */
 import {
+  compare,
   type FoundDisk,
   type FoundGuest,
   type Guest,
-  rankAmong,
   rankOf,
-  unseenRuns,
+  supersedes,
   volumesOf,
 } from "../../crds/index.ts";
 
@@ -17,7 +17,7 @@ export interface FoundOnNode<T> {
 
 export interface Home {
   readonly node: string;
-  /** The run number to record in the Guest, so that the disks on `node` count as newer than those on other nodes. */
+  /** The run number to record in the Guest. No disk has a higher one, so none makes the choice look outdated. */
   readonly run?: number;
 }
 
@@ -43,35 +43,50 @@ export function homeOf(
   disks: readonly FoundOnNode<FoundDisk>[],
   chosen: string | undefined,
 ): Home | { problem: string } {
-  const { name, namespace = "" } = guest.metadata;
   const holdings = holdingsOf(guest, disks);
   if (holdings.length === 0) {
     const seeing = disks.map(({ node }) => node).sort();
     const ran = seeing.find((node) => records.some((record) => record.node === node));
     return { node: seeing.find((node) => node === chosen) ?? ran ?? seeing[0] ?? "" };
   }
-  const lastRun = Math.max(0, ...disks.map(({ what }) => what.run ?? 0));
+  const lastRun = lastRunOf(disks);
   const best = newestOf(holdings, lastRun, guest.status?.nodeName);
-  if (best?.isOwn && best.node === chosen && lastRun > 0) return { node: chosen, run: lastRun + unseenRuns() };
-  // Always record the run: agents give none to a stopped guest, as an etcd restore may hide a later one.
-  if (best !== undefined) return { node: best.node, ...(lastRun > 0 && { run: lastRun }) };
-  if (holdings.some(({ node, isComplete }) => node === chosen && isComplete))
-    return { node: chosen ?? "", run: lastRun + unseenRuns() };
+  const home = best ?? holdings.find(({ node, isComplete }) => node === chosen && isComplete);
+  if (home === undefined) return { problem: whyUnclear(guest, holdings, lastRun, chosen) };
+  // A person's choice begins a run, so that what an absent host has written since cannot pass for its continuation.
+  const isChoice = best === undefined || (best.isOwn && best.node === chosen && lastRun > 0);
+  // Always record the run: agents give none to a stopped guest.
+  const run = lastRun + Number(isChoice);
+  return { node: home.node, ...(run > 0 && { run }) };
+}
+
+/** A guest continues where it runs, even if another node's disks have reached a higher run. */
+export function homeOfRunning(node: string, disks: readonly FoundOnNode<FoundDisk>[]): Home {
+  const run = lastRunOf(disks);
+  return { node, ...(run > lastRunOf(disks.filter((disk) => disk.node === node)) && { run }) };
+}
+
+function lastRunOf(disks: readonly FoundOnNode<FoundDisk>[]): number {
+  return Math.max(0, ...disks.map(({ what }) => what.run ?? 0));
+}
+
+function whyUnclear(guest: Guest, holdings: readonly Holding[], lastRun: number, chosen = ""): string {
+  const { name, namespace = "" } = guest.metadata;
   const remedy = holdings.some(({ isComplete, isUneven }) => isComplete || isUneven)
     ? `choose the data to continue with: kubectl quorate adopt ${name} -n ${namespace} --node NODE`
     : "restore it from a backup";
   const uneven = holdings.filter(({ isUneven }) => isUneven).map(({ node }) => node);
-  const rollback = uneven.includes(chosen ?? "")
+  const rollback = uneven.includes(chosen)
     ? `. ${chosen} was chosen, and rolls its volumes back to their newest common snapshot; if this lasts, they have none, or the newest lacks a volume that was added again: remove that from the spec`
     : `. The volumes on ${uneven.join(", ")} are of different moments; the choice rolls them back to their newest common snapshot`;
   const cause = holdings.some(({ isOwn, newest }) => isOwn && (newest?.run ?? lastRun) === lastRun)
-    ? "its disks do not record which is newer; "
+    ? "its disks have diverged, or do not record which is newer; "
     : "no host has the disks of its last run; bring that host or its pool back, or ";
   const problem = `Guest "${name}" is stopped, and ${holdings.map(describe).join(", ")}: ${cause}${remedy}`;
-  return { problem: uneven.length === 0 ? problem : problem + rollback };
+  return uneven.length === 0 ? problem : problem + rollback;
 }
 
-/** Groups the guest's local disks by node, with the newest data first. */
+/** Groups the guest's local disks by node, with the highest run first. */
 function holdingsOf(guest: Guest, disks: readonly FoundOnNode<FoundDisk>[]): Holding[] {
   const local = disks.filter(({ what }) => what.shared !== true);
   const needed = volumesOf(guest).filter(
@@ -92,35 +107,30 @@ function holdingsOf(guest: Guest, disks: readonly FoundOnNode<FoundDisk>[]): Hol
   });
   // Between nodes with equally new data, prefer the one with the later snapshot, from which replication continues.
   const sequence = ({ newest }: Holding) => newest?.sequence ?? 0;
-  return holdings.toSorted(
-    (a, b) => rankIn(holdings, b) - rankIn(holdings, a) || sequence(b) - sequence(a) || (a.node < b.node ? -1 : 1),
-  );
-}
-
-function rankIn(holdings: readonly Holding[], { newest }: Holding): number {
-  const snapshots = holdings.flatMap((other) => (hasRun(other) ? [] : (other.newest ?? [])));
-  return rankAmong(newest ?? {}, snapshots);
+  const rank = ({ newest }: Holding) => rankOf(newest ?? {});
+  return holdings.toSorted((a, b) => rank(b) - rank(a) || sequence(b) - sequence(a) || (a.node < b.node ? -1 : 1));
 }
 
 /** The node that provably has the guest's newest disks, or undefined. A standby site prefers the bound node. */
 function newestOf(holdings: readonly Holding[], lastRun: number, bound: string | undefined): Holding | undefined {
-  const owners = holdings.filter(({ isOwn }) => isOwn);
-  const isOfLastRun = ({ newest }: Holding) => (newest?.run ?? 0) === lastRun;
+  const ofLastRun = holdings.filter(({ newest }) => (newest?.run ?? 0) === lastRun);
+  const owners = ofLastRun.filter(({ isOwn }) => isOwn);
+  if (owners.length > 0) return owners.find((one) => holdings.every((other) => other === one || replaces(one, other)));
   // At a mirror's standby site, keep the guest on its bound node even if another node has a newer copy. Its HAResource
   // may name the bound node, and a promotion chooses the copy to start from anyway.
-  const standbys = holdings.filter(({ isStandby }) => isStandby);
-  const standby = standbys.some(isOfLastRun)
-    ? (standbys.find(({ node }) => node === bound) ?? standbys.find(isOfLastRun))
-    : undefined;
-  const [best] = owners.filter(isOfLastRun);
-  if (best === undefined) return standby;
-  // A failed start leaves own disks that are no newer than the copy from which they were made.
-  const isNewer = (other: Holding) => other.isComplete && rankIn(holdings, other) > rankIn(holdings, best);
-  if (!hasRun(best) && holdings.some(isNewer)) return undefined;
-  if (owners.length > 1 && owners.some(({ newest }) => newest === undefined)) return undefined;
-  // After an etcd restore, the guest may have run on two nodes with one run number. Neither's disks are provably newer.
-  const writers = owners.filter((owner) => isOfLastRun(owner) && hasRun(owner));
-  return writers.length > 1 ? undefined : best;
+  const standby = ofLastRun.find(({ isStandby }) => isStandby);
+  return standby && (holdings.find(({ node, isStandby }) => isStandby && node === bound) ?? standby);
+}
+
+/** Whether the guest may continue on the disks of `owner` without a person's word on the data of `other`. */
+function replaces(owner: Holding, other: Holding): boolean {
+  const [ours = {}, theirs] = [owner.newest, other.newest];
+  if (theirs === undefined) return !other.isOwn;
+  const relation = compare(ours, theirs);
+  // No guest can start from an incomplete copy, even if it is further.
+  if (relation === "Ancestor") return !other.isComplete && !hasRun(other);
+  // Stamps without ancestry look the same if the guest has run on two nodes under one number.
+  return relation === "Same" ? !(hasRun(owner) && hasRun(other)) : supersedes(ours, theirs);
 }
 
 function hasRun({ isOwn, newest }: Holding): boolean {

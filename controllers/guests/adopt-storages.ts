@@ -1,11 +1,13 @@
 /** Chooses among a volume's disks when a storage move has left it on several storages. Pure. */
 import {
+  compare,
+  exportedUidOf,
   type FoundDisk,
   type Guest,
   hadDisks,
+  isFurther,
   isNewVolume,
   isSealed,
-  rankAmong,
   rankOf,
   volumesOf,
 } from "../../crds/index.ts";
@@ -50,11 +52,10 @@ function plausible(disks: readonly FoundOnNode<FoundDisk>[]): FoundOnNode<FoundD
 /** Drops a volume's copy if the node has a later one, with the copies of the guest's other volumes to match. */
 function withoutStaleCopies(found: FoundOnNode<FoundDisk>[], onNode: readonly FoundDisk[]): FoundOnNode<FoundDisk>[] {
   const copies = onNode.filter(({ replicaOf }) => replicaOf !== undefined);
-  const rank = (disk: FoundDisk) => rankAmong(disk, copies);
   const isComplete = (disk: FoundDisk) =>
-    copies.every(({ volume }) => copies.some((other) => other.volume === volume && rank(other) === rank(disk)));
-  const newest = Math.max(...found.map(({ what }) => (copies.includes(what) && isComplete(what) ? rank(what) : 0)));
-  return found.filter(({ what }) => !copies.includes(what) || rank(what) >= newest);
+    copies.every(({ volume }) => copies.some((other) => other.volume === volume && compare(other, disk) === "Same"));
+  const complete = found.map(({ what }) => what).filter((disk) => copies.includes(disk) && isComplete(disk));
+  return found.filter(({ what }) => !copies.includes(what) || !complete.some((other) => isFurther(other, what)));
 }
 
 /**
@@ -79,9 +80,10 @@ export function volumesOnDisks(guest: Guest, disks: readonly UsedDisk[]) {
  * The message that asks the user to choose a disk, if an unfinished move has left a volume on two storages. Undefined
  * if the storage is known, because the Guest has `status.volumes` or was applied from an export.
  */
-export function whichStorage(guest: Guest, disks: readonly UsedDisk[], isExported: boolean): string | undefined {
+export function whichStorage(guest: Guest, disks: readonly UsedDisk[]): string | undefined {
   const disk = disks.find(({ what, rival }) => rival && volumesOf(guest).some(({ name }) => name === what.volume));
-  if (disk === undefined || isExported || (guest.status?.volumes ?? []).length > 0) return undefined;
+  if (disk === undefined || exportedUidOf(guest) !== undefined || (guest.status?.volumes ?? []).length > 0)
+    return undefined;
   const { node, what, rival } = disk;
   return `${node} has volume "${what.volume}" on the storages "${what.storageName}" and "${rival}", from an unfinished move. The target's disk may be incomplete, and "${what.storageName}" would be used; for the other, recreate the Guest with that storageName`;
 }

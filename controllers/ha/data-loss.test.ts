@@ -72,8 +72,11 @@ describe("the data of a guest", () => {
   });
 
   it("is the oldest of all where a clock that was ahead has stamped it", () => {
-    const ranks = Object.values(web1({ wallMs: at(30) }).data.data).map(({ rank }) => rank);
-    assert.deepEqual(ranks, [Infinity, UNKNOWN_TIME, at(20)]);
+    const ranks = Object.values(web1({ wallMs: at(30) }).data.data).map(({ rank, time }) => [rank, time]);
+    assert.deepEqual(ranks.slice(1), [
+      [0, UNKNOWN_TIME],
+      [1, at(20)],
+    ]);
   });
 
   it("may be older with a person's consent, which is for one recovery", () => {

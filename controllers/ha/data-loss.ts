@@ -90,6 +90,8 @@ function limitsOf(
   sources: DataPlaces,
 ): Data {
   const { metadata, spec } = resource;
+  if (Object.values(found).some((copy) => copy.is === "Older" && copy.isDiverged))
+    return { oldestData: Infinity, consentCause: "Diverged" };
   const leftBehind = volumesLeftBehind.get(guest, [sources.cluster], () =>
     volumeLeftBehind(guest, requiredVolumes(sources.cluster, guest)),
   );

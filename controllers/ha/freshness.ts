@@ -45,6 +45,7 @@ export function freshness(
     const message = `volume "${volume}" was added again, but its disk is on ${holder}, and the guest has run on ${node} since. Remove it from the spec, move the guest to ${holder}, and add it there`;
     return finding("False", isLost ? "ConsentNeeded" : "NoCopy", message);
   }
+  if (limits.consentCause === "Diverged") return divergence(resource, data, isLost);
   const [newest] = copies;
   const subject = { resource, limits, node, isLost };
   if (newest === undefined) return withoutCopy(subject, data, isOther);
@@ -110,6 +111,13 @@ function withOldCopy(
   const waits = `${old}: if ${node} is lost, it waits for ${node}, or for your consent`;
   if (isUpdated || limits.isLimitedByPause || limits.hidingVolume) return finding("False", "TooOld", waits);
   return finding("False", "NotReplicated", `${waits}; ${remedyForJobs(subject, updated)}`);
+}
+
+function divergence({ metadata: { name, namespace } }: HAResource, data: LocatedData, isLost: boolean): Finding {
+  const heads = copiesIn(data).toSorted(([, , a], [, , b]) => b - a);
+  const listed = heads.map(([node, time]) => `${node} (data of ${rfc3339(time)})`).join(", ");
+  const message = `its disks have diverged: ${listed}. Its next start waits for your consent to use the first of these that is available; the others are kept: kubectl quorate consent ${name} -n ${namespace}`;
+  return finding("False", isLost ? "ConsentNeeded" : "TooOld", message);
 }
 
 function describeAge(time: number): string {

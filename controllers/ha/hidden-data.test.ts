@@ -9,13 +9,14 @@ const status = {
   volumes,
   synchronous: { id: "joining", lastInSyncId: "s", targetNodeName: "n2" },
 };
+const dataTime = "2026-01-01T00:00:00Z";
 const [within, including] = [{ sessionId: "s" }, { includedSessionIds: ["s"] }];
 
 function limit(third, sources) {
   const data = {
     n2: { is: "NoStorage", volume: { name: "new" } },
-    n3: { is: "Older", rank: 20, time: 5, chosen: { sequence: 20 }, ...third },
-    n4: { is: "Older", rank: 1, time: 5, chosen: { sequence: 1 } },
+    n3: { is: "Older", rank: 20, time: 5, chosen: { run: 1, sequence: 20, dataTime }, ...third },
+    n4: { is: "Older", rank: 1, time: 5, chosen: { run: 1, sequence: 1 } },
   };
   const all = { cluster: { spec: {} }, jobs: [], inventories: [], ...sources };
   return limitByHiddenData({ metadata: {}, spec: { volumes }, status }, data, all)?.oldestData;
@@ -30,7 +31,17 @@ test("while a synchronous copy lacks a returned volume, only data with the last 
 
 test("older data need consent if another volume makes intact synchronous writes unusable", () => {
   const disks = [
-    { vmid: 100, volume: "root", storageName: "tank", role: "Copy", sequence: 10, ...within, ...including },
+    {
+      vmid: 100,
+      volume: "root",
+      storageName: "tank",
+      role: "Copy",
+      run: 1,
+      sequence: 10,
+      dataTime,
+      ...within,
+      ...including,
+    },
   ];
   const on = (state) => ({
     inventories: [{ metadata: { name: "n2" }, status: { disks, storages: [{ name: "tank", state }] } }],

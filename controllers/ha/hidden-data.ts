@@ -3,16 +3,15 @@
  * to older data then needs consent. Pure.
  */
 import {
-  type ChosenData,
   type DataSources,
   disksOf,
   type Guest,
   type GuestVolume,
+  isFurther,
   newVolumes,
-  precedesSealed,
   type ReplicationJob,
-  rankAfterFork,
   requiredVolumes,
+  stateOn,
   UNKNOWN_TIME,
   type UsableData,
   volumesOf,
@@ -76,7 +75,6 @@ function ofReturnedVolumes(guest: Guest, { cluster, jobs }: Sources): Requiremen
 
 /** A node reports synchronous writes on a working storage, but lacks another volume or its storage. */
 function ofUnusableNodes(guest: Guest, data: LocatedData, { cluster, inventories }: DataSources): Requirement[] {
-  const rank = (of: ChosenData) => rankAfterFork(guest.status?.fork, of);
   return inventories.flatMap(({ metadata, status }) => {
     const found = data[metadata.name];
     if (found === undefined || "rank" in found) return [];
@@ -89,7 +87,7 @@ function ofUnusableNodes(guest: Guest, data: LocatedData, { cluster, inventories
       if (id === undefined || state !== "Available" || disk.role === "Incomplete") return [];
       // Stamps name only the last few sessions.
       const isLater = (copy: UsableData) =>
-        rank(copy.chosen) > rank(disk) && !precedesSealed({ ...copy, ...copy.chosen }, disk, true);
+        isFurther({ ...copy, ...copy.chosen }, disk, stateOn(guest, guest.status?.lastNodeName, inventories));
       return {
         hidingVolume: found.volume.name,
         accepts: (copy) => includesSession(copy, id) || isLater(copy),

@@ -255,9 +255,9 @@ function stoppedByMirror({ request: _, ...unheld }: GuestView, { status }: AnyRe
   return isUnnoticed ? view : { ...view, withoutHa: "Halted", requested: "Stopped" };
 }
 
-function forkOf(guest: Guest, entries: readonly LedgerEntry[] | undefined): Pick<GuestView, "fork" | "isForked"> {
+function forkOf(guest: Guest, entries: readonly LedgerEntry[] | undefined): Pick<GuestView, "isForked"> {
   const [{ fork } = {}, missing] = [guest.status, entries && missingRun(guest, entries)?.fork];
-  return { ...(fork && { fork }), ...(missing && missing.run !== fork?.run && { isForked: true }) };
+  return missing && missing.run !== fork?.run ? { isForked: true } : {};
 }
 
 function readiness(guest: Guest): Pick<GuestView, "isUnready" | "isUnreported"> {

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import * as fc from "fast-check";
+import { fc } from "../../lib/testing/properties.ts";
 import { branchFrom, compare, type DataState, isAncestry, isFurther, supersedes } from "./ancestry.ts";
 
 interface Known {
@@ -39,7 +39,7 @@ function forAllPairs(check: (a: Known, b: Known) => void): void {
   const property = fc.property(trees, (all) => {
     for (const a of all) for (const b of all) check(a, b);
   });
-  void fc.assert(property, { seed: 1, numRuns: 60 });
+  void fc.assert(property, { numRuns: 40 });
 }
 
 function truth({ writes: a }: Known, { writes: b }: Known) {

@@ -94,6 +94,42 @@ describe("the data with which a guest would start on a node", () => {
   });
 });
 
+describe("data with ancestry", () => {
+  const own = (run, ancestry) => [copy(run, undefined, 1, { role: "Own", final: true, ancestry })];
+  const current = [copy(3, 1, 1, { ancestry: "x@1.5,y" })];
+
+  it("rank by the guest's branch, even if another has the same or a higher run", () => {
+    for (const [number, run] of [
+      [3, 3],
+      [10, 9],
+    ]) {
+      const status = { run: { number, startTime: time(0) } };
+      const [n1, n2, n3] = find({ status, n1: own(number, "x@1.5,y"), n2: own(run, "x"), n3: current });
+      assert.deepEqual([n1.is, n2.is, n2.rank, n3.rank, n3.isDiverged], ["Newest", "Older", 0, 1, undefined]);
+    }
+  });
+
+  it("are the newest if a run that the status lacks continues the last node's", () => {
+    assert.deepEqual(kinds({ n1: own(3, "x"), n2: own(4, "x@3.5,y") }), ["Older", "Newest", "NoCopy"]);
+  });
+
+  it("are nowhere the newest if such a run has diverged", () => {
+    const [n1, n2] = find({ n1: own(3, "x@1.5,y"), n2: own(9, "x") });
+    assert.deepEqual([n1.isOutdated, n1.isDiverged, n2.isDiverged, n1.rank > n2.rank], [true, true, true, true]);
+  });
+
+  it("have diverged if no report names the guest's branch", () => {
+    const status = { run: { number: 10, startTime: time(0) } };
+    assert.equal(find({ status, n2: own(9, "x"), n3: current })[2].isDiverged, true);
+  });
+
+  it("rank by their run if an agent has dropped the ancestry, or the lists do not meet", () => {
+    const ranks = (n2) => find({ n1: own(3, "x@1.5,y"), n2: [n2], n3: current }).map(({ rank }) => rank);
+    assert.deepEqual(ranks(copy(3, 2, 0)), [Infinity, 1, 0]);
+    assert.deepEqual(ranks(copy(1, 2, 4, { ancestry: "old" })), [Infinity, 0, 1]);
+  });
+});
+
 it("a start takes the chosen data or newer ones", () => {
   const [newest, earlier, later] = find({ n2: [copy(3, 1, 2)], n3: [copy(3, 2, 1)] });
   const takes = ({ chosen }) => [newest, later, earlier, { is: "NoCopy" }].map((data) => isChosenData(data, chosen));

@@ -10,9 +10,8 @@ import type {
   GuestVolume,
   ReplicationJob,
 } from "../types.ts";
-import { rankOf } from "./ancestry.ts";
-import { awaitsImport, isNewestOn, newVolumes, requiredVolumes, uidsOf, volumesOf } from "./guest-disks.ts";
-import { MAX_RUN, predatesRestore } from "./ledger.ts";
+import { compare, type DataState, isContainedIn, isFurther, rankOf, supersedes } from "./ancestry.ts";
+import { awaitsImport, isNewestOn, isNewVolume, requiredVolumes, uidsOf, volumesOf } from "./guest-disks.ts";
 import { isSealed, precedesSealed, syncInForce } from "./sync.ts";
 import { isInFuture } from "./wrong-clock.ts";
 
@@ -26,16 +25,16 @@ export interface DataSources {
 export interface UsableData extends Pick<DiskReport, "sessionId" | "includedSessionIds"> {
   /** `Newest` if the node's disks have all of the guest's writes; `Older` if a start there may lose some. */
   readonly is: "Newest" | "Older";
-  /** Orders the nodes' copies of a guest: higher is newer. Comparable only within one result of `dataByNode`. */
+  /** How many copies in the same result of `dataByNode` are behind this one. */
   readonly rank: number;
   /** The node's disks have all of the guest's writes up to this Unix time in ms. `Infinity` if none is missing. */
   readonly time: number;
   /** The version of the node's disks. The CRM puts it in its start command, and the agent refuses older disks. */
   readonly chosen: ChosenData;
-  /**
-   * Another node has newer disks, although the Guest's status shows that it last ran here, as after an etcd restore.
-   */
+  /** The guest last ran here according to its status, but another node has disks of a run that the status lacks. */
   readonly isOutdated?: true;
+  /** The guest has two histories, and nothing shows which one is to continue. A person must decide. */
+  readonly isDiverged?: true;
 }
 
 /** Why a guest cannot start on a node: the node has no usable copy of `volume`, or its storage is absent or failed. */
@@ -62,29 +61,77 @@ export function currentRun({ status }: Guest): number | undefined {
 
 /** For each node: how recent its disks or copies of the guest are, or why the guest cannot start from them. */
 export function dataByNode(guest: Guest, nodes: readonly string[], sources: DataSources): Map<string, NodeData> {
-  const runs = sources.inventories.flatMap(({ status }) =>
-    disksOf(guest, status?.disks ?? []).map(({ run = 0 }) => run),
-  );
-  const highest = Math.max(0, ...runs);
-  // Detect a guest run that a disk's stamp records, but the Guest's status does not, as after an etcd restore.
-  const unknownRun = highest > (guest.status?.run?.number ?? 0) ? highest : undefined;
-  const required = new Set(requiredVolumes(sources.cluster, guest).map(({ name }) => name));
-  const facts = { volumes: volumesOf(guest), fresh: newVolumes(guest), required, unknownRun };
-  const found = new Map(nodes.map((node) => [node, dataOn(node, guest, sources, facts)]));
-  // If any copy lacks a run number, rank all copies by timestamp instead.
-  if ([...found.values()].some((data) => data.is === "Older" && data.chosen.run === undefined))
-    for (const [node, data] of found) if (data.is === "Older") found.set(node, { ...data, rank: data.time });
-  for (const [node, data] of found) {
-    if (data.is !== "Older" || !isSealed(data)) continue;
-    const { state, id } = syncInForce(guest) ?? {};
-    const isLast =
-      state === "InSync" && id === data.sessionId && !predatesRestore(sources.cluster, data.chosen.dataTime);
-    found.set(node, aboveItsSnapshots(data, [...found.values()], isLast));
+  const history = historyOf(guest, sources.inventories);
+  const withData = requiredVolumes(sources.cluster, guest).filter(({ name }) => !isNewVolume(guest, name));
+  const found = nodes.map((node) => [node, dataOn(node, guest, sources, history, withData)] as const);
+  const older = found.flatMap(([, data]) => (data.is === "Older" ? data : []));
+  const ranked = (data: UsableData): UsableData => {
+    const behind = older.filter((other) => other !== data && isAhead(data, other, history));
+    // The time of sealed data lags behind their last write, so a snapshot that they include may show a later one.
+    const included = behind.filter((other) => precedesSealed(stateOf(other), stateOf(data)));
+    const time = Math.max(data.time, ...included.map(({ time }) => time));
+    return { ...data, rank: behind.length, time, ...(history.isDiverged && { isDiverged: true }) };
+  };
+  return new Map(found.map(([node, data]) => [node, data.is === "Older" ? ranked(data) : data]));
+}
+
+/** What the reports of all nodes show about a guest's branch. */
+interface History {
+  /** The data on the guest's last node, or else any of its last run. They name the guest's branch. */
+  readonly head: DataState | undefined;
+  /** The highest run on any disk, if the Guest's status has not reached it. */
+  readonly unknownRun: number | undefined;
+  readonly isDiverged: boolean;
+  readonly fork: GuestFork | undefined;
+}
+
+function historyOf(guest: Guest, inventories: DataSources["inventories"]): History {
+  const { lastNodeName, run: { number = 0 } = {}, fork } = guest.status ?? {};
+  const states = inventories.flatMap(({ status }) => furthestOf(guest, status?.disks) ?? []);
+  const recorded = stateOn(guest, lastNodeName, inventories) ?? states.find(({ run }) => run === number);
+  const later = states.filter(({ run = 0 }) => run > number);
+  if (later.length > 0) {
+    const head = superseding(later.concat(recorded ?? []));
+    const unknownRun = Math.max(...later.map(({ run = 0 }) => run));
+    return { head: head ?? recorded, unknownRun, isDiverged: head === undefined, fork };
   }
-  const { fork } = guest.status ?? {};
-  for (const [node, data] of fork ? found : [])
-    if (data.is === "Older") found.set(node, { ...data, rank: rankAfterFork(fork, data.chosen, data.rank) });
-  return found;
+  const rivals = recorded ? [] : states.filter((one) => states.some((other) => compare(one, other) === "Diverged"));
+  return { head: recorded, unknownRun: undefined, isDiverged: rivals.length > 0 && !superseding(rivals), fork };
+}
+
+function superseding(states: readonly DataState[]): DataState | undefined {
+  return states.find((one) => states.every((other) => supersedes(one, other)));
+}
+
+/** The furthest state of the guest's disks that a node reports. */
+export function stateOn(guest: Guest, node: string | undefined, inventories: DataSources["inventories"]) {
+  return furthestOf(guest, inventories.find(({ metadata }) => metadata.name === node)?.status?.disks);
+}
+
+function furthestOf(guest: Guest, disks: readonly DiskReport[] = []): DiskReport | undefined {
+  return disksOf(guest, disks)
+    .filter(({ run }) => run !== undefined)
+    .sort((a, b) => rankOf(b) - rankOf(a))[0];
+}
+
+function stateOf(data: UsableData): DataState {
+  return { ...data, ...data.chosen };
+}
+
+/** Whether the guest should rather start from `a` than from `b`. Times matter only where the stamps say nothing. */
+function isAhead(a: UsableData, b: UsableData, { head, fork }: History): boolean {
+  const [one, other] = [stateOf(a), stateOf(b)];
+  if (one.run === undefined || other.run === undefined)
+    return precedesSealed(other, one) || (!precedesSealed(one, other) && a.time > b.time);
+  const isBehindFork = predatesFork(other, fork);
+  return predatesFork(one, fork) === isBehindFork || (one.ancestry && other.ancestry)
+    ? isFurther(one, other, head)
+    : isBehindFork;
+}
+
+/** Release 0.3.0 renumbered a run above an abandoned history. Without ancestry, only their time tells the two apart. */
+function predatesFork({ run = 0, dataTime = "" }: DataState, fork: GuestFork | undefined): boolean {
+  return fork !== undefined && run < fork.run && Date.parse(dataTime) < Date.parse(fork.historyTime);
 }
 
 /** Whether the job's synchronous copy may be the only one with the guest's last writes, so that the job must stay. */
@@ -99,96 +146,93 @@ export function mayNeedSyncCopy(
   return !isOnline(node) || dataByNode(guest, [node], sources).get(node)?.is !== "Newest";
 }
 
-/** Ranks a disk among others of its guest as `dataByNode` does, for a Guest that has no status. Higher is newer. */
-export function rankAmong(disk: Partial<DiskReport>, others: readonly Partial<DiskReport>[]): number {
-  const asData = (each: Partial<DiskReport>) => usable(each, undefined, Infinity);
-  return isSealed(disk) && !disk.final ? aboveItsSnapshots(asData(disk), others.map(asData), false).rank : rankOf(disk);
-}
-
-/** Ranks a synchronous copy above all snapshots from within its session, and below all later ones. */
-function aboveItsSnapshots(sealed: UsableData, all: readonly NodeData[], isLast: boolean): UsableData {
-  const snapshots = all.flatMap((data) =>
-    data.is === "Older" && precedesSealed({ ...data, ...data.chosen }, { ...sealed, ...sealed.chosen }, isLast)
-      ? data
-      : [],
-  );
-  // The copy's sequence is one above that of its node's last snapshot, and may equal that of a later snapshot.
-  const rank = Math.max(sealed.rank - (sealed.chosen.final ? 0 : 1), ...snapshots.map(({ rank }) => rank)) + 0.5;
-  return { ...sealed, rank, time: Math.max(sealed.time, ...snapshots.map(({ time }) => time)) };
-}
-
 /** Whether a node's disks are at least as new as those that the CRM's start command requires (`chosen`). */
 export function isChosenData(data: NodeData | undefined, chosen: ChosenData): boolean {
   if (data?.is !== "Older") return data?.is === "Newest";
   if (chosen.newest === true) return false;
-  if (chosen.run !== undefined && data.chosen.run !== undefined) return rankOf(data.chosen) >= rankOf(chosen);
+  if (chosen.run !== undefined && data.chosen.run !== undefined) return supersedes(data.chosen, chosen);
   return Date.parse(data.chosen.dataTime ?? "") >= Date.parse(chosen.dataTime ?? "");
 }
 
-/** The inputs of `dataOn` that are the same for all nodes, computed once per guest. */
-interface GuestFacts {
-  readonly volumes: readonly GuestVolume[];
-  readonly fresh: ReadonlySet<string>;
-  readonly required: ReadonlySet<string>;
-  readonly unknownRun: number | undefined;
-}
-
-function dataOn(node: string, guest: Guest, sources: DataSources, facts: GuestFacts): NodeData {
-  const { volumes, fresh, required, unknownRun } = facts;
+function dataOn(
+  node: string,
+  guest: Guest,
+  sources: DataSources,
+  history: History,
+  withData: readonly GuestVolume[],
+): NodeData {
   const report = sources.inventories.find(({ metadata }) => metadata.name === node)?.status;
   const held = disksOf(guest, report?.disks ?? []);
   const older: DiskReport[] = [];
   let isOutdated = false;
+  for (const volume of volumesOf(guest)) {
+    const problem = storageProblem(node, guest, volume, sources.cluster, report);
+    if (problem !== undefined) return problem;
+    if (!withData.includes(volume)) continue;
+    const disk = diskOf(volume, held);
+    const isLast = wasLastUsed(node, guest, volume, disk);
+    if (isLast && !isSuperseded(disk, history)) continue;
+    isOutdated ||= isLast;
+    // All volumes must be from the same moment, or the guest would start from inconsistent disks.
+    if (!isUsable(disk) || !isSameMoment(disk, older[0] ?? disk)) return noCopy(volume, disk);
+    older.push(disk);
+  }
+  const [first] = older;
+  if (first === undefined) return NEWEST;
+  const disk = withoutRivalRun(node, first, guest, sources);
+  return haveAllWrites(older.with(0, disk), guest, history) ? NEWEST : olderData(disk, sources.wallMs, isOutdated);
+}
+
+function storageProblem(
+  node: string,
+  guest: Guest,
+  volume: GuestVolume,
+  cluster: DataSources["cluster"],
+  report: DiskInventory["status"],
+): NoData | undefined {
+  const storage = cluster.spec.storages?.find(({ name }) => name === volume.storageName);
   // A guest that is being imported from another hypervisor may start only on the node in `status.nodeName`. Its disks
   // on other nodes, if any, are stale replicas made by that hypervisor. During placement, the name is empty.
   const isBarred = awaitsImport(guest) && node !== (guest.status?.nodeName || node);
-  for (const volume of volumes) {
-    const { name, storageName } = volume;
-    const storage = sources.cluster.spec.storages?.find((each) => each.name === storageName);
-    if (isBarred || storage === undefined || storage.nodeNames?.includes(node) === false)
-      return { is: "NoStorage", volume };
-    const state = report?.storages?.find((each) => each.name === storageName)?.state ?? "Available";
-    if (state !== "Available") return { is: "StorageFailed", volume, ...(state === "Full" && { isFull: true }) };
-    if (fresh.has(name) || !required.has(name)) continue;
-    const disk = held.find((each) => each.volume === name && each.storageName === storageName);
-    const isLast = isNewestOn(node, guest, name) && disk?.role !== "Missing";
-    if (isLast && !isSuperseded(disk, unknownRun)) continue;
-    isOutdated ||= isLast;
-    if (disk?.role === "Incomplete") return { is: "NoCopy", volume, isIncomplete: true };
-    // All volumes must be from the same moment, or the guest would start from inconsistent disks.
-    if (disk === undefined || !isUsable(disk) || !isSameMoment(disk, older[0] ?? disk)) return { is: "NoCopy", volume };
-    older.push(disk);
-  }
-  if (older[0] === undefined || (unknownRun === undefined && areInSync(older, guest))) return NEWEST;
-  const [first] = older;
-  const { final: _, ...begun } = first;
-  const disk = isErasedRun(first, guest, sources) ? begun : first;
-  return { ...usable(disk, unknownRun ?? currentRun(guest), sources.wallMs), ...(isOutdated && { isOutdated }) };
+  if (isBarred || storage === undefined || storage.nodeNames?.includes(node) === false)
+    return { is: "NoStorage", volume };
+  const state = report?.storages?.find(({ name }) => name === volume.storageName)?.state ?? "Available";
+  return state === "Available" ? undefined : { is: "StorageFailed", volume, ...(state === "Full" && { isFull: true }) };
 }
 
-/**
- * Whether the guest has run both on this disk and on its last node's, under one number. An etcd restore has then erased
- * the run on this disk, which has none of the other's writes.
- */
-function isErasedRun(disk: DiskReport, guest: Guest, { inventories }: DataSources): boolean {
-  // The disk of a guest that was moved while it was stopped has a sequence until the guest starts.
-  const hasRun = ({ role, sequence }: DiskReport) => role === "Own" && sequence === undefined;
-  if (!hasRun(disk)) return false;
-  const { disks = [] } = inventories.find(({ metadata }) => metadata.name === guest.status?.lastNodeName)?.status ?? {};
-  return disksOf(guest, disks).some(
-    (other) =>
-      other !== disk &&
-      other.volume === disk.volume &&
-      other.storageName === disk.storageName &&
-      hasRun(other) &&
-      other.run === disk.run,
-  );
+function diskOf({ name, storageName }: GuestVolume, held: readonly DiskReport[]): DiskReport | undefined {
+  return held.find((disk) => disk.volume === name && disk.storageName === storageName);
 }
 
-/** Whether another node has newer writes than this disk, from a guest run that the Guest's status does not show. */
-function isSuperseded(disk: DiskReport | undefined, unknownRun: number | undefined): boolean {
+function wasLastUsed(node: string, guest: Guest, volume: GuestVolume, disk: DiskReport | undefined): boolean {
+  return isNewestOn(node, guest, volume.name) && disk?.role !== "Missing";
+}
+
+function noCopy(volume: GuestVolume, disk: DiskReport | undefined): NoData {
+  return { is: "NoCopy", volume, ...(disk?.role === "Incomplete" && { isIncomplete: true }) };
+}
+
+/** Whether another node has writes that this disk lacks, from a run that the Guest's status does not show. */
+function isSuperseded(disk: DiskReport | undefined, { unknownRun, isDiverged }: History): boolean {
   if (disk?.run === undefined || unknownRun === undefined) return false;
-  return disk.run < unknownRun || disk.role === "Copy";
+  return isDiverged || disk.run < unknownRun || disk.role === "Copy";
+}
+
+/** If stamps without ancestry show one run both here and on the guest's last node, this disk has none of its writes. */
+function withoutRivalRun(node: string, disk: DiskReport, guest: Guest, { inventories }: DataSources): DiskReport {
+  const last = guest.status?.lastNodeName;
+  const hasRun = (one: Partial<DiskReport> = {}) =>
+    one.role === "Own" && one.run === disk.run && (one.sequence ?? one.ancestry) === undefined;
+  return node !== last && hasRun(disk) && hasRun(stateOn(guest, last, inventories)) ? { ...disk, final: false } : disk;
+}
+
+function haveAllWrites(disks: readonly DiskReport[], guest: Guest, { head, unknownRun, isDiverged }: History): boolean {
+  if (isDiverged) return false;
+  if (unknownRun === undefined && areInSync(disks, guest)) return true;
+  const [disk] = disks;
+  if (disk?.run === undefined || disk.final !== true || disk.run !== (unknownRun ?? currentRun(guest))) return false;
+  // Two histories can have the same run number.
+  return head?.run !== disk.run || isContainedIn(head, disk);
 }
 
 /** Whether the disks are an in-sync synchronous copy, according to both `Guest.status.synchronous` and their node. */
@@ -197,34 +241,22 @@ function areInSync(disks: readonly DiskReport[], guest: Guest): boolean {
   return record?.state === "InSync" && disks.every(({ syncId }) => syncId !== undefined && syncId === record.id);
 }
 
-function usable(
-  { run, sequence, final, dataTime, sessionId, includedSessionIds }: Partial<DiskReport>,
-  lastRun: number | undefined,
-  wallMs: number,
-): UsableData {
-  if (final === true && run !== undefined && run === lastRun) return NEWEST;
+function olderData(disk: DiskReport, wallMs: number, isOutdated: boolean): UsableData {
+  const { run, sequence, final, ancestry, dataTime, sessionId, includedSessionIds } = disk;
   const chosen = {
     ...(run !== undefined && { run }),
     ...(final === true ? { final } : sequence !== undefined && { sequence }),
+    ...(ancestry && { ancestry }),
     ...(dataTime !== undefined && { dataTime }),
   };
   const time = dataTime === undefined || isInFuture(dataTime, wallMs) ? UNKNOWN_TIME : Date.parse(dataTime);
   const sessions = { ...(sessionId && { sessionId }), ...(includedSessionIds && { includedSessionIds }) };
-  return { is: "Older", rank: rankOf(chosen), time, chosen, ...sessions };
-}
-
-/**
- * Ranks the data from before a renumbered run below all others, and keeps their order. They may belong to an abandoned
- * history with higher numbers than that run's copies have.
- */
-export function rankAfterFork(fork: GuestFork | undefined, data: ChosenData, rank = rankOf(data)): number {
-  const isBefore = fork && (data.run ?? 0) < fork.run && Date.parse(data.dataTime ?? "") < Date.parse(fork.historyTime);
-  return isBefore ? rank / (MAX_RUN + 1) : rank;
+  return { is: "Older", rank: 0, time, chosen, ...sessions, ...(isOutdated && { isOutdated }) };
 }
 
 /** Whether a guest can start from the disk. A disk that it once ran on (`Own`) needs a run number to show its age. */
-function isUsable({ role, run }: DiskReport): boolean {
-  return role === "Copy" || (role === "Own" && run !== undefined);
+function isUsable(disk: DiskReport | undefined): disk is DiskReport {
+  return disk?.role === "Copy" || (disk?.role === "Own" && disk.run !== undefined);
 }
 
 function isSameMoment(a: DiskReport, b: DiskReport): boolean {

@@ -2,12 +2,11 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { precedesSealed } from "./sync.ts";
 
-test("an unstamped snapshot precedes the last session's data, whatever its time", () => {
+test("an unstamped snapshot precedes sealed data unless it is much later", () => {
   const sealed = { run: 1, sessionId: "a", includedSessionIds: ["a"], dataTime: "2026-01-01T00:00:00Z" };
   const unstamped = { dataTime: "2026-01-02T00:00:00Z" };
-  assert.equal(precedesSealed(unstamped, sealed, true), true);
-  assert.equal(precedesSealed(unstamped, sealed, false), false);
-  assert.equal(precedesSealed({ dataTime: "2026-01-01T00:01:00Z" }, sealed, false), true);
+  assert.equal(precedesSealed(unstamped, sealed), false);
+  assert.equal(precedesSealed({ dataTime: "2026-01-01T00:01:00Z" }, sealed), true);
 });
 
 test("sealed data precede those of a session that includes them, whatever their sequences", () => {

@@ -41,15 +41,8 @@ export function isSealed(data: Pick<DiskReport, "sessionId" | "includedSessionId
 /** How far the time of sealed data can lag behind their last write. It is that of the target's last trusted read. */
 const SEALED_LAG_MS = 65_000;
 
-/**
- * Whether a snapshot is older than the sealed data of a synchronous session, whatever their sequences.
- * @param isLast the guest is known to have written nothing after that session
- */
-export function precedesSealed(
-  snapshot: Partial<DiskReport> = {},
-  sealed: Partial<DiskReport> = {},
-  isLast = false,
-): boolean {
+/** Whether a snapshot is older than the sealed data of a synchronous session, whatever their sequences. */
+export function precedesSealed(snapshot: Partial<DiskReport> = {}, sealed: Partial<DiskReport> = {}): boolean {
   const { sessionId, includedSessionIds, run, final, dataTime = "" } = snapshot;
   if (!isSealed(sealed) || final) return false;
   // The sequence of clones that 0.2.0 made comes from a clock, and can exceed that of the next session.
@@ -61,9 +54,9 @@ export function precedesSealed(
     );
   if (sessionId ?? includedSessionIds) return sessionId === sealed.sessionId;
   // An interrupted transfer leaves no stamp, and 0.1.0 stored none, even on a later snapshot.
-  if (run === undefined) return isLast || Date.parse(dataTime) <= Date.parse(sealed.dataTime ?? "") + SEALED_LAG_MS;
+  if (run === undefined) return Date.parse(dataTime) <= Date.parse(sealed.dataTime ?? "") + SEALED_LAG_MS;
   // The stamps that 0.2.0 stored name no sessions.
-  return run === sealed.run && (isLast || Date.parse(dataTime) <= Date.parse(sealed.dataTime ?? ""));
+  return run === sealed.run && Date.parse(dataTime) <= Date.parse(sealed.dataTime ?? "");
 }
 
 /** The guest's only synchronous job: the oldest active one with that mode, preferring those that have a target. */

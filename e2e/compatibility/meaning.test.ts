@@ -77,7 +77,8 @@ describe("synchronous clones of 0.3.0", () => {
     const snapshot = lastStamp(hosts.n2, guest.status.vmid);
     const { n2, n3 } = dataOf(recovered, guest, ["n2", "n3"]);
     assert.deepEqual([n2.is, n3.is], ["Older", "Newest"]);
-    assert.ok(n2.rank > api.rankOf(snapshot) && n2.time > Date.parse(snapshot.dataTime));
+    assert.equal(api.compare({ ...n2, ...n2.chosen }, snapshot), "Descendant");
+    assert.ok(n2.time > Date.parse(snapshot.dataTime));
   });
 });
 

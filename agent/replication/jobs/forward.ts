@@ -1,4 +1,4 @@
-import { type GuestFork, isInFuture, precedesSealed, rankAfterFork } from "../../../crds/index.ts";
+import { compare, isInFuture, precedesSealed } from "../../../crds/index.ts";
 import { systemClock } from "../../../lib/clock.ts";
 import { QuorateError } from "../../../lib/errors.ts";
 import {
@@ -11,6 +11,7 @@ import {
   newestCompleteSet,
   type OtherNodes,
   ownerId,
+  type ReplicationStorage,
   type Snapshot,
   type Stamp,
   type StorageDriver,
@@ -24,9 +25,8 @@ import { RunLog } from "./run-log.ts";
 import { SnapshotMutex } from "./snapshot-mutex.ts";
 import { completeCopy, VolumeRun } from "./volume-run.ts";
 
-type Forwarding = Pick<ReplicationRequest, "job" | "source" | "target" | "volumes"> & {
-  readonly fork?: GuestFork | undefined;
-};
+type Forwarding = Pick<ReplicationRequest, "job" | "source" | "target" | "volumes">;
+type ForwardingParts = Pick<ReplicationParts, "host" | "storage" | "target" | "clock">;
 
 /**
  * Replicates a copy to another node of this site, without taking a snapshot: a mirror's standby copy, or a job's copy
@@ -34,74 +34,107 @@ type Forwarding = Pick<ReplicationRequest, "job" | "source" | "target" | "volume
  * @returns the bytes sent
  * @throws QuorateError the conflicts of `planVolume`, and the errors of the target
  */
-export function forward(
-  request: Forwarding,
-  given: Pick<ReplicationParts, "host" | "storage" | "target" | "clock">,
-  signal: AbortSignal,
-): Promise<number> {
-  const { job: asked, volumes, source, target, fork } = request;
+export function forward(request: Forwarding, given: ForwardingParts, signal: AbortSignal): Promise<number> {
+  const { job: asked, volumes, source, target } = request;
   const { clock = systemClock } = given;
   const isStandby = asked === ownerId(jobVmid(asked), "mirror");
   const parts = { ...given, quiesce: async () => async () => {}, record: async () => {} };
   const others: OtherNodes = { counts: (node) => node !== source && node !== target };
   const snapshotMutex = SnapshotMutex.of(parts.host, jobVmid(asked));
   const retention = { source: 1, target: 1 };
-  const context = { parts, log: new RunLog(clock), clock, others, retention, signal, snapshotMutex };
+  const shared = { parts, log: new RunLog(clock), clock, others, retention, signal, snapshotMutex };
   const driverOf = ({ storage }: VolumeRef): StorageDriver => {
     const driver = parts.storage(storage);
     if (driver !== undefined) return driver;
     throw new QuorateError("StorageMissing", `storage "${storage}" is not on this node`);
   };
   return parts.target.session(async () => {
-    let here = await inspectVolumes(volumes, driverOf);
-    const name = newestCompleteSet(here)?.name;
-    if (name === undefined || here.some(({ replicaOf }) => replicaOf === undefined)) return 0;
-    if (isStandby && here.some(({ id, replicaOf }) => replicaOf !== asked || jobOfSnapshot(id, name) !== asked))
-      return 0;
+    const found = await inspectVolumes(volumes, driverOf);
+    const name = snapshotToForward(found, isStandby ? asked : undefined);
+    if (name === undefined) return 0;
     const there = await parts.target.describe(volumes);
+    if (isStandby ? there.some((copy, i) => isStandbyAhead(copy, found[i])) : isAhead(there, found)) return 0;
     const job = isStandby ? asked : (jobOfCopy(there) ?? asked);
-    if (isStandby ? there.some((copy, i) => isStandbyAhead(copy, here[i])) : isAhead(there, here, fork)) return 0;
-    if (!isStandby) here = await inheritDate(volumes, driverOf, here, newestStamp(there), clock.wallMs());
-    const tidy: (() => Promise<unknown>)[] = [];
-    let bytes = 0;
-    for (const [i, ref] of volumes.entries()) {
+    const here = isStandby ? found : await inheritDate(volumes, driverOf, found, newestStamp(there), clock.wallMs());
+    const pairs = volumes.flatMap((ref, i) => {
       const [disk, copy, storage] = [here[i], there[i], driverOf(ref).replication];
       const newest = disk?.versions.find((snapshot) => snapshot.name === name);
-      if (disk === undefined || copy === undefined || storage === undefined || newest === undefined) continue;
-      const had = copy.versions.find(({ id }) => id === newest.id);
-      if (had === undefined) {
-        const carried = isStandby ? sentToStandby(job, disk) : sentWith(newest, disk, others);
-        const earlier = carried.filter(({ order }) => order < newest.order);
-        const ended = { ...disk, tookOverAt: Number.POSITIVE_INFINITY };
-        const plan = planVolume(ended, copy, others, "Skip", earlier);
-        // Whether the copy may be replaced if it has no base, as after the primary site resent the whole volume.
-        const isObsolete = isStandby && (copy.replicaOf === job || isAddedAfterBase(copy, here, there));
-        if (plan.kind === "conflict" && plan.reason === "NoCommonBase" && isObsolete) {
-          const kept = await parts.target.setAside(job, ref);
-          const message = `${target} keeps its obsolete copy as ${kept}; the next run sends everything`;
-          throw new QuorateError("Aborted", message);
-        }
-        if (plan.kind === "conflict") throw new QuorateError(plan.reason, `to ${target}: ${plan.message}`);
-        const volume = { ref, storage, source: disk, target: copy, plan: upTo(newest, plan) };
-        const run = new VolumeRun({ ...context, request: { ...request, job } }, volume);
-        await run.made(disk, name, newestCompleteSet(there)?.name);
-        bytes += (await run.send()).bytes;
-      } else if (newest.stamp === undefined) await completeCopy(parts.target, job, ref, copy.versions);
-      else if (had.stamp?.interim || had.stamp?.dataTime !== newest.stamp.dataTime)
-        await parts.target.confirm(job, ref, had, newest.stamp);
-      const old = copy.versions.filter(
-        (one) =>
-          one.job === job && one.order < (had?.order ?? Infinity) && !disk.versions.some(({ id }) => id === one.id),
-      );
-      tidy.push(async () => {
-        await storage.mark(ref, [{ node: target, id: newest.id }]);
-        if (isStandby && old.length > 0) await parts.target.discard(job, ref, old);
-      });
-    }
-    // Old snapshots may be removed only once the target has the new snapshot of every volume.
-    for (const step of tidy) await step();
-    return bytes;
+      return disk && copy && storage && newest ? { ref, storage, disk, copy, newest } : [];
+    });
+    return forwardAll(pairs, { context: { ...shared, request: { ...request, job } }, isStandby, here, there });
   }, signal);
+}
+
+interface Transfer {
+  readonly context: ConstructorParameters<typeof VolumeRun>[0];
+  readonly isStandby: boolean;
+  /** The state of all volumes on each side. */
+  readonly here: readonly VolumeState[];
+  readonly there: readonly VolumeState[];
+}
+
+/** One volume on both sides, and its snapshot to forward. */
+interface Pair {
+  readonly ref: Forwarding["volumes"][number];
+  readonly storage: ReplicationStorage;
+  readonly disk: VolumeState;
+  readonly copy: VolumeState;
+  readonly newest: Snapshot;
+}
+
+/** The name of the copies' newest snapshot. A standby forwards only what its `mirror` has received. */
+function snapshotToForward(volumes: readonly VolumeState[], mirror: string | undefined): string | undefined {
+  const name = newestCompleteSet(volumes)?.name ?? "";
+  const isCopy = ({ id, replicaOf }: VolumeState) =>
+    mirror === undefined ? replicaOf !== undefined : replicaOf === mirror && jobOfSnapshot(id, name) === mirror;
+  return name !== "" && volumes.every(isCopy) ? name : undefined;
+}
+
+async function forwardAll(pairs: readonly Pair[], transfer: Transfer): Promise<number> {
+  const { parts, request } = transfer.context;
+  let bytes = 0;
+  for (const pair of pairs) bytes += await forwardVolume(pair, transfer);
+  // Old snapshots may be removed only once the target has the new snapshot of every volume.
+  for (const { ref, storage, disk, copy, newest } of pairs) {
+    await storage.mark(ref, [{ node: request.target, id: newest.id }]);
+    const { order = Infinity } = copy.versions.find(({ id }) => id === newest.id) ?? {};
+    const old = copy.versions.filter(
+      (one) => one.job === request.job && one.order < order && !disk.versions.some(({ id }) => id === one.id),
+    );
+    if (transfer.isStandby && old.length > 0) await parts.target.discard(request.job, ref, old);
+  }
+  return bytes;
+}
+
+async function forwardVolume(pair: Pair, transfer: Transfer): Promise<number> {
+  const { ref, storage, disk, copy, newest } = pair;
+  const { parts, request } = transfer.context;
+  const had = copy.versions.find(({ id }) => id === newest.id);
+  if (had === undefined) {
+    const plan = upTo(newest, await planOf(pair, transfer));
+    const run = new VolumeRun(transfer.context, { ref, storage, source: disk, target: copy, plan });
+    await run.made(disk, newest.name, newestCompleteSet(transfer.there)?.name);
+    return (await run.send()).bytes;
+  }
+  if (newest.stamp === undefined) await completeCopy(parts.target, request.job, ref, copy.versions);
+  else if (had.stamp?.interim || had.stamp?.dataTime !== newest.stamp.dataTime)
+    await parts.target.confirm(request.job, ref, had, newest.stamp);
+  return 0;
+}
+
+async function planOf({ ref, disk, copy, newest }: Pair, transfer: Transfer): Promise<VolumeRun["plan"]> {
+  const { context, isStandby, here, there } = transfer;
+  const { job, target } = context.request;
+  const carried = isStandby ? sentToStandby(job, disk) : sentWith(newest, disk, context.others);
+  const earlier = carried.filter(({ order }) => order < newest.order);
+  const plan = planVolume({ ...disk, tookOverAt: Infinity }, copy, context.others, "Skip", earlier);
+  if (plan.kind !== "conflict") return plan;
+  // Whether the copy may be replaced if it has no base, as after the primary site resent the whole volume.
+  const isObsolete = isStandby && (copy.replicaOf === job || isAddedAfterBase(copy, here, there));
+  if (plan.reason !== "NoCommonBase" || !isObsolete)
+    throw new QuorateError(plan.reason, `to ${target}: ${plan.message}`);
+  const kept = await context.parts.target.setAside(job, ref);
+  throw new QuorateError("Aborted", `${target} keeps its obsolete copy as ${kept}; the next run sends everything`);
 }
 
 /** A copy keeps its job. If the failover is abandoned, that job must still be able to update the copy, and remove it. */
@@ -149,18 +182,10 @@ function newestStamp(volumes: readonly VolumeState[]): Stamp | undefined {
   return volumes[0]?.versions.find((snapshot) => snapshot.name === name)?.stamp;
 }
 
-/** Whether the guest would start from later data on the other node. A disk that it ran on has its whole run. */
-function isAhead(there: readonly VolumeState[], here: readonly VolumeState[], fork?: GuestFork): boolean {
-  const stampOf = (volumes: readonly VolumeState[]) => {
-    const own = volumes.find(({ replicaOf, stamp }) => replicaOf === undefined && stamp)?.stamp;
-    if (own !== undefined) return own.sequence === 0 ? { run: own.run, final: true, dataTime: own.dataTime } : own;
-    return newestStamp(volumes);
-  };
-  const [theirs, ours] = [stampOf(there), stampOf(here)];
-  if (precedesSealed(ours, theirs)) return true;
-  // If the stamps do not order the two, the CRM's choice of this sender stands.
-  if (ours === undefined || precedesSealed(theirs, ours, true)) return false;
-  return rankAfterFork(fork, theirs ?? {}) > rankAfterFork(fork, ours);
+/** Whether the other node has more of the same history. Between diverged data, the CRM's choice of this sender stands. */
+function isAhead(there: readonly VolumeState[], here: readonly VolumeState[]): boolean {
+  const own = there.find(({ replicaOf, stamp }) => replicaOf === undefined && stamp)?.stamp;
+  return compare(own ?? newestStamp(there) ?? {}, newestStamp(here) ?? {}) === "Descendant";
 }
 
 /**

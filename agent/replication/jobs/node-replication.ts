@@ -243,7 +243,6 @@ export class NodeReplication {
       source: node,
       target,
       volumes,
-      fork: guest.status?.fork,
     };
     await forward(request, { ...(await this.#parts(target, guest)), clock }, signal);
   }

@@ -39,6 +39,12 @@ function inEpoch(state: VolumeState, ...epochs: number[]): VolumeState {
   };
 }
 
+/** The disk and its snapshots are of the first run, on the last branch of `ancestry`. */
+function stamped(state: VolumeState, ancestry: string): VolumeState {
+  const stamp = (sequence: number) => ({ run: 1, sequence, dataTime: "", ancestry });
+  return { ...state, stamp: stamp(0), versions: state.versions.map((one, i) => ({ ...one, stamp: stamp(i + 1) })) };
+}
+
 const replica = (...list: string[]): VolumeState => ({ ...side(...list), replicaOf: job });
 const absent: VolumeState = { id, exists: false, versions: [] };
 const names = (refs: readonly { id: string }[]) => refs.map((snapshot) => snapshot.id);
@@ -137,9 +143,27 @@ describe("how a volume gets to the target", () => {
     ["a user's snapshot in between is not", side("1", "5:mine", "3"), replica("1"), "from 1"],
     [
       "pieces of a broken stream, since removed on the source: back to the base first",
+      stamped(side("1", "3"), "x"),
+      stamped(replica("1", `5:${others(2)}`), "x"),
+      "from 1 after rolling back",
+    ],
+    [
+      "such pieces without a stamp are kept",
       side("1", "3"),
       replica("1", `5:${others(2)}`),
+      "from 1 after keeping a branch",
+    ],
+    [
+      "what a move has left behind on a copy is rolled back",
+      { ...stamped(side("1"), "x@1,y"), tookOverAt: 100 },
+      stamped(replica("1", "2"), "x"),
       "from 1 after rolling back",
+    ],
+    [
+      "what a failover has given up is kept, whatever the run numbers",
+      { ...stamped(side("1"), "x@1.1,y"), tookOverAt: 100 },
+      stamped(replica("1", "2"), "x"),
+      "from 1 after keeping a branch",
     ],
     [
       "such pieces on what is no replica may be somebody's data",
@@ -149,8 +173,8 @@ describe("how a volume gets to the target", () => {
     ],
     [
       "pieces that another job's broken run carried along, of this very job: back to the base first",
-      side("1", "3"),
-      { ...replica("1", "2"), replicaOf: "100-1" },
+      stamped(side("1", "3"), "x"),
+      { ...stamped(replica("1", "2"), "x"), replicaOf: "100-1" },
       "from 1 after rolling back",
     ],
     [

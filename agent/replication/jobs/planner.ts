@@ -1,5 +1,5 @@
 import type { ReplicationJobSpec } from "../../../crds/index.ts";
-import { isContainedIn, isSealed } from "../../../crds/index.ts";
+import { compare, isContainedIn, isSealed } from "../../../crds/index.ts";
 import {
   type Ability,
   isRetainedId,
@@ -80,12 +80,40 @@ export function planVolume(
   existing: ExistingSnapshots = "Skip",
   carried: readonly Snapshot[] = alwaysSent(source, others),
 ): VolumePlan {
-  const conflict = (reason: ConflictReason, sentence: string): VolumePlan => ({
-    kind: "conflict",
-    reason,
-    message: `${volumeName(source.id)}: ${sentence}\n${bothSides(source, target)}`,
-  });
+  const refusal = refusalOf(source, target, existing);
+  if (refusal !== undefined) return refusal;
+  // Whether this is still the volume's initial transfer: the target has no snapshot taken by the ReplicationJob yet.
+  const isFirst =
+    !target.exists || (target.replicaOf !== undefined && snapshotsOfJob(target, target.replicaOf).length === 0);
+  const wanted = isFirst && existing === "Send" ? inOrder(source.versions) : [...carried];
+  if (!target.exists) return { kind: "full", ...withResumed(wanted, source, target) };
+  const conflict = (reason: ConflictReason, sentence: string) => conflictOf(source, target, reason, sentence);
+  const base = baseOf(source, target);
+  if (base === undefined) {
+    return conflict(
+      "NoCommonBase",
+      "the two sides have no common snapshot; to keep the target's copy aside and send everything again, name the target in spec.setAsideOnNodeName",
+    );
+  }
+  const beyond =
+    target.replicaOf === undefined ? beyondOwnDisk(source, target, base) : beyondCopy(source, target, base);
+  if (beyond === "Unknown") {
+    return source.versions.some(({ order }) => order > base.order)
+      ? conflict("Diverged", `the two sides have diverged since ${base.name}; decide which one to keep`)
+      : conflict(
+          "TargetNewer",
+          `the target is newer than the source, which ends at ${base.name}; is it the wrong direction?`,
+        );
+  }
+  if (beyond === "Nothing" && isWritten(target))
+    return conflict("TargetModified", `${target.writtenBytes} bytes were written to the target after ${base.name}`);
+  const via = wanted.filter(({ order }) => order > base.order);
+  return { kind: "incremental", base, ...withResumed(via, source, target, base), beyond };
+}
 
+/** The conflicts that no common snapshot could resolve. */
+function refusalOf(source: VolumeState, target: VolumeState, existing: ExistingSnapshots): VolumePlan | undefined {
+  const conflict = (reason: ConflictReason, sentence: string) => conflictOf(source, target, reason, sentence);
   if (!source.exists) return conflict("DataMissing", "the volume is not on the source");
   if (source.encrypted === true && !bothCan("Raw", source, target)) {
     const message = `${volumeName(source.id)}: its dataset is encrypted (property encryption), and would be sent and kept decrypted, which is not done. To send it encrypted, give the storage a keyFile; both pools must have the feature encryption, and the volume and its copy must each be their own encryption root (zfs change-key). Or leave the volume out of replication (spec.volumes[].replicate: false)`;
@@ -96,42 +124,16 @@ export function planVolume(
       "ExistingSnapshots",
       "it has snapshots that no job made; set spec.existingSnapshots to Send or Skip",
     );
-  // Whether this is still the volume's initial transfer: the target has no snapshot taken by the ReplicationJob yet.
-  const isFirst =
-    !target.exists || (target.replicaOf !== undefined && snapshotsOfJob(target, target.replicaOf).length === 0);
-  const wanted = isFirst && existing === "Send" ? inOrder(source.versions) : [...carried];
-  if (!target.exists) return { kind: "full", ...withResumed(wanted, source, target) };
-  if (target.versions.length === 0) {
+  if (target.exists && target.versions.length === 0)
     return conflict(
       "NameTaken",
       "the target has a volume of this name without any snapshot; rename or remove it there",
     );
-  }
-  const base = baseOf(source, target);
-  if (base === undefined) {
-    return conflict(
-      "NoCommonBase",
-      "the two sides have no common snapshot; to keep the target's copy aside and send everything again, name the target in spec.setAsideOnNodeName",
-    );
-  }
+  return undefined;
+}
 
-  const newerOnSource = source.versions.filter(({ order }) => order > base.order);
-  const found = beyondBase(source, target, base);
-  const beyond = found === "Unknown" && repeatsFinalBase(target, base) ? "Keep" : found;
-  if (beyond === "Unknown") {
-    const own = newerOnSource.length > 0;
-    return own
-      ? conflict("Diverged", `the two sides have diverged since ${base.name}; decide which one to keep`)
-      : conflict(
-          "TargetNewer",
-          `the target is newer than the source, which ends at ${base.name}; is it the wrong direction?`,
-        );
-  }
-  if (beyond === "Nothing" && isWritten(target)) {
-    return conflict("TargetModified", `${target.writtenBytes} bytes were written to the target after ${base.name}`);
-  }
-  const via = wanted.filter(({ order }) => order > base.order);
-  return { kind: "incremental", base, ...withResumed(via, source, target, base), beyond };
+function conflictOf(source: VolumeState, target: VolumeState, reason: ConflictReason, sentence: string): VolumePlan {
+  return { kind: "conflict", reason, message: `${volumeName(source.id)}: ${sentence}\n${bothSides(source, target)}` };
 }
 
 /** Older snapshots that every copy must get: other nodes' bases, and snapshots held for users, Backups or mirrors. */
@@ -198,56 +200,56 @@ export function stepsOf(
   });
 }
 
-/** Decides whether to keep or discard the target's data after the common snapshot. `Unknown` means a conflict. */
-function beyondBase(source: VolumeState, target: VolumeState, base: Snapshot): Beyond | "Unknown" {
+/** What becomes of the writes after the common snapshot, on a disk that the guest may have run on. They are never discarded. */
+function beyondOwnDisk(source: VolumeState, target: VolumeState, base: Snapshot): Beyond | "Unknown" {
   const newer = after(target.versions, base);
-  const isOwn = target.replicaOf === undefined;
-  // Whether the guest moved to the source node since the base, as in a failover, abandoning the target's later data.
-  const hasEnded = source.tookOverAt !== undefined && source.tookOverAt >= base.order;
-  if (isAbandonedFailover(target, newer)) return newer.length > 0 || isWritten(target) ? "Keep" : "KeepIfWritten";
-  if (isOwn) {
-    // Whether the target's volume belongs to other software: it has neither a Guest uid nor a snapshot by Quorate.
-    const isForeign =
-      source.guest !== undefined && target.guest === undefined && target.versions.every(({ job }) => job === undefined);
-    if (!hasEnded || isForeign) return newer.length === 0 ? "Nothing" : "Unknown";
-    // The guest used to run on the target. Keep what it wrote there after the base snapshot as a recovery point.
+  // Whether the target's volume belongs to other software: it has neither a Guest uid nor a snapshot by Quorate.
+  const isForeign =
+    source.guest !== undefined && target.guest === undefined && target.versions.every(({ job }) => job === undefined);
+  // A failover sealed the disk, but the guest has not run on it.
+  if (isSealed(target.stamp) || (hasTakenOver(source, base) && !isForeign))
     return newer.length > 0 || isWritten(target) ? "Keep" : "KeepIfWritten";
-  }
-  const sent = newer.filter(({ job }) => job !== undefined);
-  // Nothing was replicated after the common snapshot, so any change to the copy is from a user or a snapshot tool.
-  if (sent.length === 0) {
-    if (isWritten(target)) return newer.length === 0 && mayBeRollbackArtifact(target) ? "KeepIfWritten" : "Keep";
-    return newer.length === 0 ? "Nothing" : "KeepIfWritten";
-  }
-  if (hasEnded) return areDisposable(newer, source, target) ? "RollBack" : "Keep";
-  // A standby's extra snapshots are no conflict if this site sent them, and then pruned its own. That is so if they
-  // have the same mirror epoch as the base, because only one site sends in each epoch.
-  const { epoch } = base.stamp ?? {};
-  if (epoch !== undefined && isRetainedId(target.replicaOf) && sent.every(({ stamp }) => stamp?.epoch === epoch))
-    return "Keep";
-  // Report a conflict if the target's extra snapshots include one of the job's own. Such a snapshot is sent last, so
-  // the extra data come from a completed replication run, not an interrupted one.
-  if (sent.some(({ job }) => job === target.replicaOf)) return "Unknown";
-  return sent.length < newer.length || isWritten(target) ? "Keep" : "RollBack";
-}
-
-/**
- * Whether the target's later snapshots only repeat a base that has all writes of its run. A stopped guest's new node
- * takes them, and an etcd restore can then return the guest to its former node.
- */
-function repeatsFinalBase(target: VolumeState, base: Snapshot): boolean {
-  const { stamp } = target.versions.find(({ id }) => id === base.id) ?? {};
-  const isSame = (one: Snapshot | VolumeState) =>
-    one.stamp?.final === true && one.stamp.run === stamp?.run && !one.writtenBytes;
+  if (newer.length === 0) return "Nothing";
   // Btrfs reports no written bytes, so only its stamp shows that the guest has run on a disk.
-  const isUnused = target.replicaOf === undefined ? isSame(target) : !isWritten(target);
-  return stamp?.final === true && isUnused && after(target.versions, base).every(isSame);
+  return repeatsBase([target, ...newer], target, base) ? "Keep" : "Unknown";
 }
 
-/** Whether a failover made the target's data from a synchronous copy, but the guest never ran with them. */
-function isAbandonedFailover({ id, replicaOf, stamp }: VolumeState, newer: readonly Snapshot[]): boolean {
-  if (replicaOf === undefined) return isSealed(stamp);
-  // The node of that failover may have replicated the same data onward.
+/** What becomes of a copy's data after the common snapshot. `Unknown` means a conflict. */
+function beyondCopy(source: VolumeState, copy: VolumeState, base: Snapshot): Beyond | "Unknown" {
+  const newer = after(copy.versions, base);
+  const sent = newer.filter(({ job }) => job !== undefined);
+  if (sent.length === 0) return beyondUnsent(copy, newer);
+  if (isAbandonedFailover(copy, newer)) return "Keep";
+  // The job's own snapshot is sent last, so it comes from a completed run. Unless the guest has moved, the source has
+  // lost that snapshot, as by a rollback that its stamp does not show.
+  if (hasTakenOver(source, base) || sent.every(({ job }) => job !== copy.replicaOf))
+    return areDisposable(newer, source, copy) ? "RollBack" : "Keep";
+  // Only one site sends in each epoch, so this site has sent a standby's snapshots of the base's epoch, and pruned its own.
+  const { epoch } = base.stamp ?? {};
+  const arePruned =
+    epoch !== undefined && isRetainedId(copy.replicaOf) && sent.every(({ stamp }) => stamp?.epoch === epoch);
+  return arePruned || (!isWritten(copy) && repeatsBase(newer, copy, base)) ? "Keep" : "Unknown";
+}
+
+/** Nothing was replicated after the common snapshot, so any change to the copy is from a user or a snapshot tool. */
+function beyondUnsent(copy: VolumeState, newer: readonly Snapshot[]): Beyond {
+  if (isWritten(copy)) return newer.length === 0 && mayBeRollbackArtifact(copy) ? "KeepIfWritten" : "Keep";
+  return newer.length === 0 ? "Nothing" : "KeepIfWritten";
+}
+
+/** Whether the guest has moved to the source node since the base, as in a failover. */
+function hasTakenOver({ tookOverAt }: VolumeState, base: Snapshot): boolean {
+  return tookOverAt !== undefined && tookOverAt >= base.order;
+}
+
+/** Whether the target's `later` states only repeat the base. A stopped guest's new node takes such snapshots. */
+function repeatsBase(later: readonly (Snapshot | VolumeState)[], target: VolumeState, base: Snapshot): boolean {
+  const { stamp = {} } = target.versions.find(({ id }) => id === base.id) ?? {};
+  return later.every((one) => one.stamp?.final && !one.writtenBytes && compare(one.stamp, stamp) === "Same");
+}
+
+/** Whether a failover made a copy's last snapshots from synchronous writes, and may have replicated them onward. */
+function isAbandonedFailover({ id }: VolumeState, newer: readonly Snapshot[]): boolean {
   const last = newer.at(-1)?.stamp;
   const isSame = (one: Snapshot["stamp"]) =>
     isSealed(one) && one?.sessionId === last?.sessionId && one?.run === last?.run;

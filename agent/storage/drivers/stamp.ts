@@ -96,7 +96,11 @@ export function stampOfArrival(move: { run: number; uid: string }, wallMs: numbe
  * @param secondsSince for how long it got them. The stamp's `sequence` advances by as much, so that the copy counts as
  * newer than any snapshot that the source took meanwhile
  */
-export function stampOfSalvaged(last: Pick<Stamp, "run" | "sequence" | "ancestry">, dataTime: string, secondsSince = 0): Stamp {
+export function stampOfSalvaged(
+  last: Pick<Stamp, "run" | "sequence" | "ancestry">,
+  dataTime: string,
+  secondsSince = 0,
+): Stamp {
   const sequence = Math.min(last.sequence + secondsSince + 1, MAX_SEQUENCE);
   return { run: last.run, sequence, ...ancestryIn(last), dataTime };
 }

@@ -1,18 +1,20 @@
 /** Removes the local disks and copies that completed or abandoned storage moves have left on other storages. */
 import {
+  type DataState,
   type DiskReport,
   GUEST_MIRRORS,
   GUESTS,
   type Guest,
   hadMoves,
+  isContainedIn,
+  isFurther,
   MIRROR_ANNOTATION,
   type MirroredVolume,
-  rankOf,
   volumeMoves,
   volumesOf,
 } from "../../../crds/index.ts";
 import { onceForEach } from "../../../lib/memo.ts";
-import type { Stamp, VolumeState } from "../drivers/index.ts";
+import type { VolumeState } from "../drivers/index.ts";
 import { areOnePlace } from "./obstacles.ts";
 import { adoptLeftover, type MoveParts, retire, storageInStatus } from "./parts.ts";
 
@@ -96,22 +98,20 @@ function possibleMoves(guest: Guest): { name: string; targetStorageName: string 
 
 /** Whether the stamps prove that a storage move's leftover (`stray`) is newer than the volume in use (`valid`). */
 function isNewer(stray: VolumeState, valid: VolumeState): boolean {
-  const [one, other] = [stray, valid].map(lineageOf);
-  return one !== undefined && other !== undefined && rankOf(one) > rankOf(other);
+  const [one, other] = [stateOf(stray), stateOf(valid)];
+  return other.run !== undefined && isFurther(one, other, other);
 }
 
-function lineageOf({ replicaOf, stamp, versions }: VolumeState): Pick<Stamp, "run" | "final"> | undefined {
-  return replicaOf === undefined ? stamp && { run: stamp.run, final: true } : versions.at(-1)?.stamp;
+function stateOf({ replicaOf, stamp, versions }: VolumeState): DataState {
+  return (replicaOf === undefined ? stamp && { ...stamp, final: true } : versions.at(-1)?.stamp) ?? {};
 }
 
 /**
  * Whether a copy that a storage move left behind (`stray`) can be deleted without losing data. The volume in use
- * (`valid`) must have each of the copy's snapshots. For the last snapshot, data at least as recent from the same guest
- * run also suffice. A later guest run does not, because it may have started from older data.
+ * (`valid`) must have each of the copy's snapshots. For the last snapshot, a descendant suffices.
  */
 export function addsNothing(stray: VolumeState, valid: VolumeState): boolean {
-  const run = lineageOf(stray)?.run;
-  const isContinued = run !== undefined && run === lineageOf(valid)?.run && !isNewer(stray, valid);
+  const isContinued = isContainedIn(stateOf(stray), stateOf(valid));
   const isKept = (name: string) => valid.versions.some((snapshot) => snapshot.name === name);
   return stray.versions.every(
     ({ job, name }, i, { length }) => job !== undefined && (isKept(name) || (isContinued && i === length - 1)),

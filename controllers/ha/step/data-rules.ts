@@ -1,8 +1,8 @@
 /** State machine rules for a guest whose node is up, but lacks usable, current disks of the guest. */
-import { rankAfterFork } from "../../../crds/index.ts";
+import { isFurther } from "../../../crds/index.ts";
 import { named } from "../../../lib/named.ts";
 import type { Change } from "./change.ts";
-import { bestHolder, dataOn, hasNewest, holderOfNewest, rankOn } from "./data.ts";
+import { bestHolder, chosenOn, dataOn, hasNewest, holderOfNewest, rankOn } from "./data.ts";
 import { haEvent } from "./events.ts";
 import type { Case } from "./guest-case.ts";
 import { placeInFailover } from "./placement.ts";
@@ -41,11 +41,12 @@ export function reconsiderCopy({ id, record, view }: Case, world: World): Change
   const { node, command, knownHolder } = record;
   if (command.data === undefined || command.data.newest || view.running || view.isForced) return undefined;
   const data = dataOn(id, node, world);
-  // A start that is converting the copy can hide it for a moment.
-  const unread = data?.is === "StorageFailed" ? rankAfterFork(view.fork, command.data) : Infinity;
-  const rank = data?.is === "Older" ? data.rank : unread;
   const holder = bestHolder(id, world, node);
-  const isNewer = holder !== undefined && holder !== knownHolder && rankOn(id, holder, world) > rank;
+  if (holder === undefined || holder === knownHolder) return undefined;
+  // A start that is converting the copy can hide it for a moment.
+  const isAheadOfUnread = hasNewest(id, holder, world) || isFurther(chosenOn(id, holder, world) ?? {}, command.data);
+  const isNewer =
+    data?.is === "Older" ? rankOn(id, holder, world) > data.rank : data?.is === "StorageFailed" && isAheadOfUnread;
   return isNewer ? { reissuesCommand: true } : undefined;
 }
 

@@ -1,7 +1,6 @@
 /** Tests how the location of a guest's local disks determines its placement. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { rankAfterFork } from "../../../crds/index.ts";
 import type { GuestRecord, GuestView, NodeView } from "./index.ts";
 import { guest, lost, node, step, view } from "./testing/views.ts";
 
@@ -41,12 +40,11 @@ function after(
   return { ...state.guests.web, refused, events: events.map(({ kind }) => kind) };
 }
 
-it("withdraws a start from a copy on a failed storage for a newer copy from before a fork", () => {
-  const command = { uid: "0.1", action: "Start", data: { run: 3, sequence: 5, dataTime: "2026-01-01T00:00:00Z" } };
-  const fork = { run: 7, historyTime: "2026-01-02T00:00:00Z" };
+it("withdraws a start from a copy on a failed storage only for a newer copy", () => {
+  const command = { uid: "0.1", action: "Start", data: { sequence: 5 } };
   const isWithdrawn = (sequence) => {
-    const dataTimes = { n1: "StorageFailed", n3: rankAfterFork(fork, { ...command.data, sequence }) };
-    const next = after({ dataTimes, fork, running: false }, { nodes: { n1: node() }, record: { command } });
+    const dataTimes = { n1: "StorageFailed", n3: sequence };
+    const next = after({ dataTimes, running: false }, { nodes: { n1: node() }, record: { command } });
     return next.command.uid !== command.uid;
   };
   assert.deepEqual([4, 9].map(isWithdrawn), [false, true]);

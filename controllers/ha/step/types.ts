@@ -4,7 +4,7 @@
  * Guests are keyed by the name of their Guest and HAResource, and nodes by that of their ClusterNode. Times are
  * milliseconds on the caller's monotonic clock. Fields marked "Not persisted" are lost when the leader changes.
  */
-import type { ChosenData, GuestFork, NodeData, RunRequest, WithoutHa } from "../../../crds/index.ts";
+import type { ChosenData, NodeData, RunRequest, WithoutHa } from "../../../crds/index.ts";
 import type { DropReason } from "./drop-reasons.ts";
 import type { EventData, EventKind } from "./event-data.ts";
 import type { Refusal } from "./refusals.ts";
@@ -345,7 +345,7 @@ export interface GuestView {
   /** Automatic recovery uses no copy older than this timestamp. If absent, any age is accepted. */
   readonly oldestData?: number;
   /** Why any loss needs consent, whatever the age of the copies. */
-  readonly consentCause?: "Stopped" | "HostIsUp";
+  readonly consentCause?: "Stopped" | "HostIsUp" | "Diverged";
   /** `onTargetFailure: Pause` determines `oldestData`, and forbids a live migration. */
   readonly isLimitedByPause?: true;
   /** The target of the guest's last synchronous session. */
@@ -356,7 +356,6 @@ export interface GuestView {
   readonly wroteUntil?: number;
   /** The node of the last run, if not the bound one. After an etcd restore, disks override `status.lastNodeName`. */
   readonly ranOn?: string;
-  readonly fork?: GuestFork;
   /** A host's ledger shows a second history of the guest. Its data cannot be ranked until the Guest is corrected. */
   readonly isForked?: true;
   /** The target node of a Migration with `spec.force`. The user has accepted the age of that node's copy. */
