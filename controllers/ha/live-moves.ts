@@ -24,7 +24,7 @@ interface Report extends MoveReport {
   readonly isHeld: boolean;
 }
 
-/** Parses a Lease's live migration reports. Undefined if the agent is too old for live migration. */
+/** Parses a Lease's live migration reports. Undefined if it has no readable annotation. */
 export const reportsOf = onceForEach((lease: Lease): Report[] | undefined => {
   const node = nodeOfLease(lease.metadata.name) ?? "";
   const isHeld = isAgentOf(node, leaseHolder(lease));
@@ -81,8 +81,7 @@ export class LiveMigrationView {
     return (this.#reports.get(guest) ?? []).filter(({ phase }) => phase === "HandedOver").map(({ target }) => target);
   }
 
-  ofNode(node: string): Pick<NodeView, "leftByMoves" | "withoutLiveMoves"> {
-    if (!this.#takesPart(node)) return { withoutLiveMoves: true };
+  ofNode(node: string): Pick<NodeView, "leftByMoves"> {
     const left = [...this.#reports.values()].flat().filter((report) => report.node === node && this.#isLeft(report));
     return left.length === 0 ? {} : { leftByMoves: left.map(({ guest }) => guest) };
   }

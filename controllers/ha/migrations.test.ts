@@ -279,29 +279,7 @@ describe("an impossible migration", () => {
     await world.pass(3);
     assert.match(await said(world, "live"), /^Pending Unknown GuestBusy: "web" is starting/);
     world.obeys = true;
-    await world.pass(3);
-    assert.match(await said(world, "live"), /the agent of n1 is too old/, "it was attempted once the machine ran");
-  });
-
-  it("is not live between agents of an earlier release, whose Leases report no migrations", async () => {
-    const world = new CrmWorld({ server: memoryServer(), namespace: "moves", nodes: ["n1", "n2", "n3"] });
-    await world.start();
-    await world.apply([
-      { kind: "Guest", metadata: { name: "web" }, spec: { resources: { memory: "1Gi" }, machine: {} } },
-      { kind: "HAResource", metadata: { name: "web" }, spec: {} },
-    ]);
-    await world.bind("web", "n1");
-    await world.until("web runs", async () => (await place(world)) === "Started n1");
-    await world.pass(2);
-    await migrate(world, "live", "n2", { mode: "Live" });
-    await world.pass(3);
-    assert.match(await said(world, "live"), /^Failed False LiveUnavailable: .*the agent of n1 is too old/);
-    assert.equal(await place(world), "Started n1");
-    await migrate(world, "auto", "n2");
-    await world.until("the move", async () => (await place(world)) === "Started n2");
-    const migration = await world.get(MIGRATIONS, "auto");
-    assert.equal(migration.status?.mode, "Relocate");
-    assert.match(findCondition(migration, "Live")?.message ?? "", /the agent of n1 is too old/);
+    await world.until("the move", async () => (await world.get(MIGRATIONS, "live")).status?.mode === "Live");
   });
 });
 

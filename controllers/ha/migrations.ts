@@ -27,14 +27,7 @@ import {
   verdictOf,
 } from "./migration-verdict.ts";
 import type { ClusterObjects } from "./objects.ts";
-import {
-  answerOf,
-  type CrmState,
-  type CrmView,
-  type GuestRequest,
-  type RefusedRequest,
-  tooOldForLive,
-} from "./step/index.ts";
+import { answerOf, type CrmState, type CrmView, type GuestRequest, type RefusedRequest } from "./step/index.ts";
 
 export function isEnded({ status }: Pick<Migration, "status">): boolean {
   return status?.state === "Succeeded" || status?.state === "Failed";
@@ -48,7 +41,7 @@ export function expired(objects: ClusterObjects, wallMs: number): Migration[] {
   });
 }
 
-/** Clears `Guest.status.migrationUid` once its Migration is over, because older agents take it as a start request. */
+/** Clears `Guest.status.migrationUid` once its Migration is over, because agents of 0.3.0 take it as a start request. */
 export function spentStarts({ guests, migrations }: ClusterObjects): Write[] {
   const open = new Set(migrations.filter((migration) => !isEnded(migration)).map(uidOf));
   return guests.flatMap(({ metadata, status }) => {
@@ -219,18 +212,9 @@ function withDowntime(status: MigrationStatus, migration: Migration, facts: Forc
 /** A Migration's condition Live=False: why the machine is stopped and restarted instead of migrating live. */
 function notLive({ metadata, spec, status }: Migration, isMoving: boolean, { view, wallMs }: ForceFacts): Condition[] {
   if (!isMoving || status?.mode === "Relocate") return status?.conditions?.filter(({ type }) => type === "Live") ?? [];
-  const {
-    canMoveLive,
-    isLimitedByPause,
-    migrationPolicy,
-    running,
-    owner = "",
-    result,
-  } = named(view.guests, spec.guestName) ?? {};
+  const { canMoveLive, isLimitedByPause, migrationPolicy, running, result } = named(view.guests, spec.guestName) ?? {};
   if (spec.mode === "Relocate" || !canMoveLive || migrationPolicy === "Restart" || !running) return [];
-  const message = isLimitedByPause
-    ? WOULD_WRITE_ALONE
-    : (tooOldForLive([owner, spec.targetNodeName], view) ?? refusalOfLive(result));
+  const message = isLimitedByPause ? WOULD_WRITE_ALONE : refusalOfLive(result);
   if (message === undefined) return [];
   const finding = { type: "Live", status: "False", reason: "LiveUnavailable", message } as const;
   return conditionsOf([finding], status?.conditions, metadata.generation, rfc3339(wallMs));

@@ -193,6 +193,7 @@ function agentStatus(
   const isSame = known?.bootId === bootId && known.version === release;
   return {
     version: release,
+    // An agent of 0.3.0 moves no volume until all agents report this.
     movesVolumes: true,
     mode,
     bootId,

@@ -27,17 +27,13 @@ export interface GuestsHere {
 
 /**
  * Builds a stand-in HAResource for a guest without HA. Until the CRM has written a command, the state defaults to
- * Stopped, from which the agent can apply `spec.onBoot` on its own. It defaults to Started if the Guest has
- * `status.migrationUid`, by which older controllers request a start.
+ * Stopped, from which the agent can apply `spec.onBoot` on its own.
  */
 export function substituteResource(guest: Guest): AnyResource {
   const resource = implicitResource(guest);
-  const { nodeName = "", migrationUid } = guest.status ?? {};
+  const { nodeName = "" } = guest.status ?? {};
   if (resource.status !== undefined) return resource;
-  const status: HAResource["status"] =
-    migrationUid === undefined
-      ? { state: "Stopped", command: { uid: "", action: "None", data: { newest: true } } }
-      : { state: "Started", command: { uid: migrationUid, action: "Start" } };
+  const status = { state: "Stopped", command: { uid: "", action: "None", data: { newest: true } } } as const;
   return { ...resource, status: { ...status, nodeName } };
 }
 
@@ -147,8 +143,8 @@ export function boundHere(
 }
 
 /**
- * The command results that this agent wrote before its restart, so that those commands are not repeated. Results from
- * older versions, which lack `nodeName`, are skipped: the CRM ignores them too, and waits for a new one.
+ * The command results that this agent wrote before its restart, so that those commands are not repeated. Results
+ * without `nodeName` are skipped: the CRM ignores them too, and waits for a new one.
  */
 export function knownResults(node: string, resources: readonly HAResource[]): LrmState["done"] {
   return Object.fromEntries(

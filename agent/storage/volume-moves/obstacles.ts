@@ -2,7 +2,6 @@
 import { resolve } from "node:path";
 import {
   type Cluster,
-  type ClusterNode,
   type Guest,
   type HAResource,
   nodeOfDisk,
@@ -21,7 +20,6 @@ export interface MoveView {
   readonly node: string;
   readonly guest: Guest;
   readonly cluster: Cluster;
-  readonly nodes: readonly ClusterNode[];
   readonly jobs: readonly ReplicationJob[];
   readonly record: HAResource["status"];
   readonly isMirrored: boolean;
@@ -43,10 +41,6 @@ export function obstacleTo(moves: readonly VolumeMove[], view: MoveView): Obstac
     const message = `volume "${name}" cannot move to storage "${to}": it has the dataset or path of "${from}"; choose another`;
     return { reason: "NotSupported", message };
   }
-  // All agents must support storage moves. After a failover, an older agent would start the guest from the half-copied
-  // disk on the new storage.
-  const old = view.nodes.find(({ status }) => status?.agent !== undefined && status.agent.movesVolumes !== true);
-  if (old !== undefined) return waiting(`the agent of ${old.metadata.name} is of an earlier release; upgrade it`);
   if ((record?.targetNodeName ?? node) !== node) return waiting("the guest is being migrated");
   if (view.isRunning && pausesWithoutTarget(guest, view.jobs, view.cluster))
     return { reason: "WaitingForStop", message: `the move waits for a stop, because ${WOULD_WRITE_ALONE}` };

@@ -16,7 +16,6 @@ export function viewOf({ node, caches, guests }: MoveParts, guest: Guest): MoveV
     node,
     guest,
     cluster,
-    nodes: caches.nodes(),
     jobs,
     record: caches.record(name),
     isMirrored: false,

@@ -3,7 +3,6 @@ import { test } from "node:test";
 import { systemClock as clock } from "../../../lib/clock.ts";
 import { FakeHost } from "../../host/testing/fake-host.ts";
 import { GuestLocks, PATHS } from "../../runtime/index.ts";
-import { obstacleTo } from "./obstacles.ts";
 import { MoveReports } from "./reports.ts";
 import { VolumeMoves } from "./volume-moves.ts";
 
@@ -22,11 +21,4 @@ test("a damaged journal holds only its guest, until the file is removed", async 
   await host.removeFile(file);
   await moves.tick(false, new AbortController().signal);
   assert.equal(whyNoStart("web1"), undefined);
-});
-
-test("no volume moves while a node has an agent of an earlier release", () => {
-  const node = (name, agent) => ({ metadata: { name }, status: { agent } });
-  const obstacle = (...nodes) => obstacleTo([], { node: "n1", guest: {}, cluster: {}, nodes })?.message;
-  assert.equal(obstacle(node("n1", { movesVolumes: true }), node("n2")), undefined);
-  assert.match(obstacle(node("n1", { movesVolumes: true }), node("n2", { version: "0.1.0" })), /n2 is of an earlier/);
 });

@@ -35,7 +35,7 @@ export interface Change extends ChangeOutput {
   /** The uid of the Migration that the new command carries out. */
   readonly request?: string | undefined;
   /** How recent the guest's disks must be for the new start command. Default: they hold its newest data. */
-  readonly data?: ChosenData | "Any" | undefined;
+  readonly data?: ChosenData | undefined;
   /** The node to bind the guest to. If one `crmStep` call binds it several times, only the last node is written. */
   readonly bind?: string;
   /** Extra fields for the `guest.state` event that announces the state change. */

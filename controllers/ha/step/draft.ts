@@ -191,8 +191,7 @@ export class Draft implements World {
     // Stop commands carry it too, because the guest may next start at host boot, without a start command.
     const keepsChoice = withoutHa && old?.node === node && named(found ?? {}, node)?.is === "Older";
     const data = chosen ?? (keepsChoice ? old.command.data : undefined) ?? { newest: true };
-    const namesData =
-      (target ? chosen !== undefined : state === "Started" || withoutHa) && data !== "Any" && found !== undefined;
+    const namesData = (target ? chosen !== undefined : state === "Started" || withoutHa) && found !== undefined;
     return {
       uid: `${this.view.incarnation}.${this.#commandCount}`,
       action: (observed ? undefined : ACTIONS[state]) ?? "None",

@@ -32,7 +32,6 @@ export {
   type MembershipView,
   observeLeases,
 } from "./lease-observations.ts";
-export { tooOldForLive } from "./live-move.ts";
 export { type NodeVerdict, place, placeInFailover } from "./placement.ts";
 export { REFUSALS } from "./refusals.ts";
 export { compileRules } from "./rules.ts";

@@ -7,7 +7,7 @@ import { named } from "../../../lib/named.ts";
 import { type Change, type GuestChange, WAIT } from "./change.ts";
 import { haEvent } from "./events.ts";
 import type { Case } from "./guest-case.ts";
-import type { Arrival, CrmView, GuestRecord, GuestView } from "./types.ts";
+import type { Arrival, GuestRecord, GuestView } from "./types.ts";
 import type { World } from "./world.ts";
 
 /**
@@ -62,12 +62,11 @@ export function waitsForTarget({ record, view }: Case): boolean {
 }
 
 /** Why the guest cannot migrate live, judging by the API objects. The target's agent makes further checks. */
-export function whyNotLive({ record, view }: Case, target: string, world: World): string | undefined {
+export function whyNotLive({ record, view }: Pick<Case, "record" | "view">): string | undefined {
   if (!view.canMoveLive) return "only machines move while they run";
   if (view.migrationPolicy === "Restart") return "its migrationPolicy is Restart";
   if (!view.running || record.state === "Stopped") return "it does not run";
-  if (view.isLimitedByPause) return WOULD_WRITE_ALONE;
-  return tooOldForLive([record.node, target], world.view);
+  return view.isLimitedByPause ? WOULD_WRITE_ALONE : undefined;
 }
 
 /** Whether `migrationPolicy: LiveOnly` forbids stopping the guest to move it. Applies only while it may be running. */
@@ -81,11 +80,6 @@ export function blockMove({ id, record }: Case, target: string, why: string): Ch
   const moveBlockedBy = `it cannot migrate live to ${target}: ${why}`.slice(0, 1000);
   if (record.moveBlockedBy === moveBlockedBy) return WAIT;
   return { events: [haEvent("guest.move.blocked", id, { target, why })], record: { moveBlockedBy } };
-}
-
-export function tooOldForLive(nodes: readonly string[], view: Pick<CrmView, "nodes">): string | undefined {
-  const old = nodes.find((node) => named(view.nodes, node)?.withoutLiveMoves);
-  return old && `the agent of ${old} is too old for live migration`;
 }
 
 /** Falls back to stop and start when an agent refuses a live migration, unless the move must be live. */

@@ -32,8 +32,8 @@ export function move({ id, record }: Case, { target, mode, cause }: Move, fields
 }
 
 /** Chooses live migration if possible. Never for a stopped guest: agents assume that a live-migrated guest runs. */
-function modeOf(guest: Case, target: string, world: World): MoveMode {
-  return whyNotLive(guest, target, world) === undefined ? "live" : "restart";
+function modeOf(guest: Case): MoveMode {
+  return whyNotLive(guest) === undefined ? "live" : "restart";
 }
 
 /** Sets `home`, the node to which a guest returns after that node's maintenance. Clears it when the guest is back. */
@@ -57,10 +57,10 @@ export function moveWhereItBelongs(guest: Case, world: World): Change | undefine
   if (moveBackoff && world.now < moveBackoff.notBefore) return undefined;
   const { node: target } = place(id, record, "stay", world);
   if (target === undefined || target === record.node) return undefined;
-  const obstacle = mustNotRestart(guest) ? whyNotLive(guest, target, world) : undefined;
+  const obstacle = mustNotRestart(guest) ? whyNotLive(guest) : undefined;
   if (obstacle !== undefined) return blockMove(guest, target, obstacle);
   const cause = world.nodes.get(record.node)?.state === "Maintenance" ? "maintenance" : "placement";
-  const change = move(guest, { target, mode: modeOf(guest, target, world), cause });
+  const change = move(guest, { target, mode: modeOf(guest), cause });
   if (target !== home) return change;
   const returns = haEvent("guest.move.back", id, { target, cause: "maintenance-end" });
   return { ...change, events: [returns, ...(change.events ?? [])] };
@@ -101,7 +101,7 @@ export function moveEnded(outcome: Outcome, guest: Case, world: World): Change |
   switch (outcome) {
     case "Ok":
       if (to === "Started" && hasUnguardedTarget(guest, world)) return stayOnSource(guest, to, fields, world);
-      return bindToTarget(guest, to, fields, world);
+      return bindToTarget(guest, to, fields);
     case "AlreadyRunning":
       return { events: [haEvent("guest.place.skipped", id, { reason: "already-running" })], to, shown: { node } };
     case "WrongNode":
@@ -115,14 +115,12 @@ export function moveEnded(outcome: Outcome, guest: Case, world: World): Change |
   }
 }
 
-function bindToTarget({ id, record }: Case, to: DecidedState, fields: RecordFields, world: World): Change | undefined {
-  const { node, target, home } = record;
+function bindToTarget({ record }: Case, to: DecidedState, fields: RecordFields): Change | undefined {
+  const { target, home } = record;
   if (target === undefined) return undefined;
   return {
     to,
     bind: target,
-    // Only `Recovery` permits older data. An agent without a DiskInventory leaves no stamps to check.
-    data: hasNewest(id, node, world) && named(world.view.nodes, node)?.withoutInventory ? "Any" : undefined,
     record: {
       ...fields,
       node: target,
@@ -192,11 +190,11 @@ export function startElsewhere(guest: Case, world: World): Change {
     (hasNewest(id, record.node, world)
       ? undefined
       : forwardNewerCopy(guest, target, record.failover ?? { from: view.ranOn ?? record.node }, world)) ??
-    move(guest, { target, mode: modeOf(guest, target, world), cause: "placement" });
+    move(guest, { target, mode: modeOf(guest), cause: "placement" });
   return { ...change, record: { ...tried, ...change.record }, events: [failed, ...(change.events ?? [])] };
 }
 
-/** After this many attempts to forward a copy, an older usable one is taken. Agents of 0.2.0 forward nothing. */
+/** After this many attempts to forward a copy, an older usable one is taken. */
 const FORWARD_ATTEMPTS = 2;
 
 /**

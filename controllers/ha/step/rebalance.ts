@@ -138,7 +138,7 @@ function allowedMoves(method: AutoRebalance["method"], world: World): Move[] {
         guest: id,
         source,
         target,
-        isLive: unit.every((member) => movesLive(member, target, world)),
+        isLive: unit.every((member) => movesLive(member, world)),
         imbalance: imbalance(loads),
         criteria: method === "topsis" ? criteria(loads) : [],
       });
@@ -175,14 +175,14 @@ function targetsOf(unit: readonly string[], source: string, world: World): reado
     // Include the guest's current node in the topology spread check, to reject targets that would spread guests worse.
     const spread = spreadOut(member, [source, ...keepApart(member, allowed, world)], world);
     const isLiveOnly = named(world.view.guests, member)?.migrationPolicy === "LiveOnly";
-    targets = spread.filter((node) => node !== source && (!isLiveOnly || movesLive(member, node, world)));
+    targets = spread.filter((node) => node !== source && (!isLiveOnly || movesLive(member, world)));
   }
   return targets;
 }
 
-function movesLive(id: string, target: string, world: World): boolean {
+function movesLive(id: string, world: World): boolean {
   const [record, view] = [world.guests.get(id), named(world.view.guests, id)];
-  return record !== undefined && view !== undefined && whyNotLive({ id, record, view }, target, world) === undefined;
+  return record !== undefined && view !== undefined && whyNotLive({ record, view }) === undefined;
 }
 
 function unitSize(unit: readonly string[], node: string, world: World): Load {

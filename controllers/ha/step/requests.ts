@@ -128,7 +128,7 @@ function applyMove(guest: Case, request: MoveRequest, world: World): Change {
     const ignored = haEvent("command.ignored", id, { op: "move", mode, target, reason });
     return { events: [ignored], refused: refusal(request, reason), record: { queued: undefined }, continues: true };
   }
-  const because = whyNotLive(guest, target, world);
+  const because = whyNotLive(guest);
   if (because !== undefined && (keepsRunning || (asked !== undefined && world.view.liveOnly?.has(asked)))) {
     const rejected = haEvent("command.rejected", id, { op: "move", mode, target, reason: "not-live", because });
     const refused = refusal(request, "not-live", because);
