@@ -1,8 +1,9 @@
 import { classify, QuorateError } from "../../../lib/errors.ts";
+import { withoutUndefined } from "../../../lib/without-undefined.ts";
 import { Heartbeat } from "./heartbeat.ts";
 import type { CommandResult, LrmInputs, LrmOptions, Observed } from "./lrm-options.ts";
 import { ShutdownEnd } from "./shutdown-end.ts";
-import { initialLrmState, type LrmEffect, type LrmState, type LrmView, lrmStep } from "./step/index.ts";
+import { initialLrmState, type LrmEffect, type LrmEvent, type LrmState, type LrmView, lrmStep } from "./step/index.ts";
 
 const ROUND_MS = 1_000;
 /** How often a host without quorum checks whether the other hosts have it. */
@@ -106,67 +107,77 @@ export class Lrm {
   }
 
   async #round(signal: AbortSignal): Promise<void> {
-    for (let step = 0; step < STEPS_A_ROUND && !signal.aborted; step += 1) {
-      const now = this.#options.clock.elapsedMs();
-      const sameRound = now - this.#lastRound < ROUND_MS;
-      if (!sameRound) this.#lastRound = now;
-      if (this.#options.lease.observation.readAt === undefined) await this.#readLease(signal);
-      const inputs = await this.#heartbeat.observe();
-      if (!sameRound) await this.#resolveConflicts(inputs, signal);
-      const { lease } = this.#options;
-      const { observation } = lease;
-      const view: LrmView = {
-        node: this.#options.node,
-        quorate: inputs.quorate,
-        storeReadable: inputs.storeReadable && this.#observationIsFresh(now),
-        lease: {
-          holder: observation.holder,
-          namesHost: lease.namesHost,
-          epoch: observation.epoch,
-          taken: observation.verdict === "taken",
-          ...(observation.lost === undefined ? {} : { lost: true }),
-          ...(observation.wentBackSince === undefined ? {} : { wentBack: true }),
-        },
-        ...(this.#isListed ? {} : { unlisted: true }),
-        storeWentBack: inputs.storeWentBack === true,
-        watchdog: inputs.watchdog,
-        guests: inputs.guests,
-        ...(inputs.bound === undefined ? {} : { bound: inputs.bound }),
-        strays: inputs.strays,
-        ...(inputs.undecided === undefined ? {} : { undecided: inputs.undecided }),
-        ...(inputs.hasIncomingMigration && { hasIncomingMigration: true }),
-        work: this.#options.work.view,
-        disarmed: inputs.disarmed,
-        maintenance: inputs.maintenance,
-        hasLeft: inputs.hasLeft === true,
-        ...(await this.#isolation(inputs)),
-        ...(inputs.shutdown === undefined ? {} : { shutdown: inputs.shutdown }),
-        reportedMode: this.#heartbeat.mode,
-        sameRound,
-      };
-      const result = lrmStep(this.#state, view, now, this.#options.parameters());
-      this.#state = result.state;
-      this.#listOnce(inputs);
-      for (const event of result.events) {
-        if (event.class !== "role")
-          this.#options.onEvent(event, event.level === "info" || event.level === "notice" ? "Normal" : "Warning");
-        const { class: of, kind, subject, data } = event;
-        this.#options.log.info({ class: of, kind, subject, ...data }, event.message);
-      }
-      if (!this.#end.hasBegun && (!lease.mayBeVacated || inputs.hasLeft === true))
-        await this.#end.liftBar(inputs.hasLeft === true ? [] : guestsUnderHa(inputs));
-      let again = false;
-      for (const effect of result.effects) again = (await this.#apply(effect, inputs, signal)) || again;
-      if (this.#end.hasBegun) await this.#runPending(inputs, signal);
-      const isQuiet = result.effects.every(({ type }) => type === "renewLease");
-      await this.#heartbeat.renewIfDue(signal, isQuiet ? inputs : undefined);
-      await this.#reportResults();
-      await this.#attempt("keep the order of starts", async () => {
-        await this.#options.bootOrder.keep(this.#state.boot);
-        return false;
-      });
-      if (!again) return;
-    }
+    for (let step = 0; step < STEPS_A_ROUND && !signal.aborted; step += 1) if (!(await this.#step(signal))) return;
+  }
+
+  /** Calls `lrmStep` once, and executes its effects. @returns whether to call it again at once */
+  async #step(signal: AbortSignal): Promise<boolean> {
+    const now = this.#options.clock.elapsedMs();
+    const sameRound = now - this.#lastRound < ROUND_MS;
+    if (!sameRound) this.#lastRound = now;
+    if (this.#options.lease.observation.readAt === undefined) await this.#readLease(signal);
+    const inputs = await this.#heartbeat.observe();
+    if (!sameRound) await this.#resolveConflicts(inputs, signal);
+    const view: LrmView = {
+      ...this.#viewOf(inputs, now),
+      ...(await this.#isolation(inputs)),
+      reportedMode: this.#heartbeat.mode,
+      sameRound,
+    };
+    const result = lrmStep(this.#state, view, now, this.#options.parameters());
+    this.#state = result.state;
+    this.#listOnce(inputs);
+    for (const event of result.events) this.#announce(event);
+    if (!this.#end.hasBegun && (!this.#options.lease.mayBeVacated || inputs.hasLeft === true))
+      await this.#end.liftBar(inputs.hasLeft === true ? [] : guestsUnderHa(inputs));
+    let again = false;
+    for (const effect of result.effects) again = (await this.#apply(effect, inputs, signal)) || again;
+    if (this.#end.hasBegun) await this.#runPending(inputs, signal);
+    const isQuiet = result.effects.every(({ type }) => type === "renewLease");
+    await this.#heartbeat.renewIfDue(signal, isQuiet ? inputs : undefined);
+    await this.#reportResults();
+    await this.#attempt("keep the order of starts", async () => {
+      await this.#options.bootOrder.keep(this.#state.boot);
+      return false;
+    });
+    return again;
+  }
+
+  #viewOf(inputs: Observed, now: number): Omit<LrmView, "reportedMode" | "sameRound"> {
+    const { lease, node, work } = this.#options;
+    const { holder, epoch, verdict, lost, wentBackSince } = lease.observation;
+    const { quorate, watchdog, guests, bound, strays, undecided, disarmed, maintenance, shutdown } = inputs;
+    return {
+      node,
+      quorate,
+      storeReadable: inputs.storeReadable && this.#observationIsFresh(now),
+      lease: {
+        holder,
+        namesHost: lease.namesHost,
+        epoch,
+        taken: verdict === "taken",
+        ...(lost !== undefined && { lost: true }),
+        ...(wentBackSince !== undefined && { wentBack: true }),
+      },
+      ...(!this.#isListed && { unlisted: true }),
+      storeWentBack: inputs.storeWentBack === true,
+      watchdog,
+      guests,
+      strays,
+      ...withoutUndefined({ bound, undecided, shutdown }),
+      ...(inputs.hasIncomingMigration && { hasIncomingMigration: true }),
+      work: work.view,
+      disarmed,
+      maintenance,
+      hasLeft: inputs.hasLeft === true,
+    };
+  }
+
+  #announce(event: LrmEvent): void {
+    if (event.class !== "role")
+      this.#options.onEvent(event, event.level === "info" || event.level === "notice" ? "Normal" : "Warning");
+    const { class: of, kind, subject, data } = event;
+    this.#options.log.info({ class: of, kind, subject, ...data }, event.message);
   }
 
   /**

@@ -1,5 +1,6 @@
 import type { ReplicationJob, ReplicationJobStatus } from "../../../crds/index.ts";
 import { rfc3339 } from "../../../lib/kube/index.ts";
+import { withoutUndefined } from "../../../lib/without-undefined.ts";
 import type { ReplicationSuccess } from "./request.ts";
 
 /** The ReplicationJob status fields that the source node's agent owns. Each write must include all of them. */
@@ -64,7 +65,7 @@ export function ownedBefore(job: ReplicationJob): AgentJobStatus {
   const kept = { state, observedRunNow, lastAttemptTime, durationSeconds, failCount, lastRun, copies, log };
   const ours = status.conditions?.filter(({ type }) => RUN_CONDITIONS.includes(type)) ?? [];
   return {
-    ...defined(kept),
+    ...withoutUndefined(kept),
     ...aboutTarget(job),
     ...(ours.length === 0 ? {} : { conditions: ours }),
   };
@@ -100,7 +101,7 @@ function aboutTarget(job: ReplicationJob): AgentJobStatus {
   if (copy.snapshotName !== status?.snapshot?.name)
     return { lastSyncTime: copy.creationTime, snapshot: { name: copy.snapshotName, creationTime: copy.creationTime } };
   const { lastSyncTime, ageOfDataSeconds, snapshot, baseGuid } = status;
-  return defined({ lastSyncTime, ageOfDataSeconds, snapshot, baseGuid });
+  return withoutUndefined({ lastSyncTime, ageOfDataSeconds, snapshot, baseGuid });
 }
 
 /** The job's status once a replication run has started. */
@@ -151,7 +152,7 @@ export function succeeded(
     ageOfDataSeconds: Math.max(0, Math.round((times.finishedMs - dataMs) / 1000)),
     durationSeconds: Math.round(success.durationSeconds),
     failCount: 0,
-    snapshot: defined({
+    snapshot: withoutUndefined({
       name: success.snapshot,
       guid: first?.id ?? "",
       creationTime: rfc3339(dataMs),
@@ -197,7 +198,7 @@ export function failed(
     lastRun: {
       startTime: rfc3339(times.startedMs),
       completionTime: finished,
-      ...defined({ sourceNodeName: job.status?.sourceNodeName }),
+      ...withoutUndefined({ sourceNodeName: job.status?.sourceNodeName }),
       outcome: "Failed",
       reason: failure.reason,
       message,
@@ -250,10 +251,4 @@ function conditions(
 
 function withoutProgress({ progress: _progress, ...rest }: AgentJobStatus): AgentJobStatus {
   return rest;
-}
-
-function defined<T extends object>(values: T): { [K in keyof T]?: Exclude<T[K], undefined> } {
-  return Object.fromEntries(Object.entries(values).filter(([, value]) => value !== undefined)) as {
-    [K in keyof T]?: Exclude<T[K], undefined>;
-  };
 }
