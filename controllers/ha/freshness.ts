@@ -116,7 +116,7 @@ function withOldCopy(
 function divergence({ metadata: { name, namespace } }: HAResource, data: LocatedData, isLost: boolean): Finding {
   const heads = copiesIn(data).toSorted(([, , a], [, , b]) => b - a);
   const listed = heads.map(([node, time]) => `${node} (data of ${rfc3339(time)})`).join(", ");
-  const message = `its disks have diverged: ${listed}. Its next start waits for your consent to use the first of these that is available; the others are kept: kubectl quorate consent ${name} -n ${namespace}`;
+  const message = `its disks have diverged: ${listed}. Until a replication run sets the other data aside, or you remove them, each start waits for your consent to use the first of these that is available: kubectl quorate consent ${name} -n ${namespace}`;
   return finding("False", isLost ? "ConsentNeeded" : "TooOld", message);
 }
 

@@ -99,6 +99,7 @@ describe("compare", () => {
     const abandoned = { run: 9, final: true, ancestry: "x" };
     assert.ok(isFurther(failedOver, abandoned, { ...failedOver, run: 10 }));
     assert.ok(isFurther(abandoned, failedOver, { ...abandoned, run: 10 }));
+    assert.ok(isFurther(failedOver, { ...abandoned, ancestry: "unrelated" }, { ...failedOver, run: 10 }));
   });
 
   it("accepts only a bounded list from a disk or a peer", () => {

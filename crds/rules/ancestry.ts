@@ -66,9 +66,15 @@ export function supersedes(a: DataState, b: DataState): boolean {
 export function isFurther(a: DataState, b: DataState, head: DataState = {}): boolean {
   const relation = compare(a, b);
   if (relation !== "Diverged" && relation !== "Unknown") return relation === "Descendant";
-  const [ofA, ofB] = [a, b].map((state) => lastCommonBranch(state, head)?.map(({ end }) => end));
-  const lead = ofA && ofB ? Math.min(...ofA) - Math.min(...ofB) : 0;
-  return (lead || rankOf(a) - rankOf(b)) > 0;
+  return (shareOf(a, head) - shareOf(b, head) || rankOf(a) - rankOf(b)) > 0;
+}
+
+/** The last position that both states include. NaN if that is unknown. */
+function shareOf(state: DataState, head: DataState): number {
+  const spans = lastCommonBranch(state, head);
+  if (spans !== undefined) return Math.min(...spans.map(({ end }) => end));
+  // Named branches that the head's list lacks have left its history before that list begins, unless they are later.
+  return state.ancestry !== undefined && (state.run ?? 0) <= (head.run ?? 0) ? 0 : Number.NaN;
 }
 
 /** A state's position as one number. It orders only the states of one branch. */

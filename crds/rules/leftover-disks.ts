@@ -1,6 +1,5 @@
 /** Decides which of a guest's disks and copies neither the guest nor a ReplicationJob uses. Pure. */
 import type { DiskInventory, DiskReport, Guest, ReplicationJob } from "../types.ts";
-import { rankOf } from "./ancestry.ts";
 import { awaitsImport, nodeOfDisk, volumesOf } from "./guest-disks.ts";
 import { disksOf } from "./newest-data.ts";
 import { awaitsTemplate } from "./templates.ts";
@@ -36,14 +35,14 @@ export function holdersOfVolume(guest: Guest, volume: string, jobs: readonly Rep
   return [guest.status?.nodeName ?? "", ...targets];
 }
 
-/** The `rankOf` of a node's disk or copy of a volume in use. Undefined if it reports none on a working storage. */
-export function rankOfVolume(guest: Guest, volume: string, { status }: DiskInventory): number | undefined {
+/** A node's disk or copy of a volume in use. Undefined if it reports none on a working storage. */
+export function diskOfVolume(guest: Guest, volume: string, { status }: DiskInventory): DiskReport | undefined {
   const { storageName } = volumesOf(guest).find(({ name }) => name === volume) ?? {};
   const isUsable = (disk: DiskReport) =>
     disk.volume === volume && disk.storageName === storageName && ["Own", "Copy"].includes(disk.role);
   const disk = disksOf(guest, status?.disks ?? []).find(isUsable);
   const storage = status?.storages?.find(({ name }) => name === storageName);
-  return disk !== undefined && storage?.state === "Available" ? rankOf(disk) : undefined;
+  return storage?.state === "Available" ? disk : undefined;
 }
 
 function jobsOfVolume(guest: Guest, volume: string, jobs: readonly ReplicationJob[]): ReplicationJob[] {

@@ -93,7 +93,9 @@ function historyOf(guest: Guest, inventories: DataSources["inventories"]): Histo
   if (later.length > 0) {
     const head = superseding(later.concat(recorded ?? []));
     const unknownRun = Math.max(...later.map(({ run = 0 }) => run));
-    return { head: head ?? recorded, unknownRun, isDiverged: head === undefined, fork };
+    // Until a person decides, the recorded branch is preferred, as if it had reached that run too.
+    const preferred = head ?? (recorded && { ...recorded, run: unknownRun });
+    return { head: preferred, unknownRun, isDiverged: head === undefined, fork };
   }
   const rivals = recorded ? [] : states.filter((one) => states.some((other) => compare(one, other) === "Diverged"));
   return { head: recorded, unknownRun: undefined, isDiverged: rivals.length > 0 && !superseding(rivals), fork };

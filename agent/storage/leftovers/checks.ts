@@ -1,7 +1,9 @@
 /** The checks before a leftover is destroyed or retired. They bypass the caches, and need the guest's lock. */
 import {
+  type DataState,
   DISK_INVENTORIES,
   type DiskInventory,
+  diskOfVolume,
   disksOf,
   findCondition,
   GUEST_SNAPSHOTS,
@@ -10,11 +12,12 @@ import {
   HA_RESOURCES,
   holdersOfVolume,
   implicitResource,
+  isContainedIn,
+  isFurther,
   isRemovedVolume,
   MIGRATIONS,
   REPLICATION_JOBS,
-  rankOf,
-  rankOfVolume,
+  supersedes,
   syncInForce,
   whyDiskIsNeeded,
 } from "../../../crds/index.ts";
@@ -41,10 +44,16 @@ export async function currentInventory(context: NodeContext, name: string): Prom
 }
 
 /** Whether the guest's node and the targets of all its jobs have the volume, with a rank above `rank`. */
-export async function isHeldElsewhere(context: NodeContext, guest: Guest, volume: string, rank = -1): Promise<boolean> {
+export async function isHeldElsewhere(
+  context: NodeContext,
+  guest: Guest,
+  volume: string,
+  than?: DataState,
+): Promise<boolean> {
   for (const node of holdersOfVolume(guest, volume, context.caches.jobs())) {
     const inventory = await currentInventory(context, node);
-    if (((inventory && rankOfVolume(guest, volume, inventory)) ?? -1) <= rank) return false;
+    const held = inventory && diskOfVolume(guest, volume, inventory);
+    if (held === undefined || (than !== undefined && !isFurther(held, than))) return false;
   }
   return true;
 }
@@ -95,7 +104,9 @@ async function whyCopyIsKept(parts: LeftoverParts, { guest, disk }: HeldDisk): P
   if ((clones && clones.id === syncInForce(guest)?.id) || !(await parts.isAtRest(guest)))
     return "the guest or its synchronous replication still uses it; wait until that has ended";
   const inventory = await currentInventory(parts, nodeName);
-  if (((inventory && rankOfVolume(guest, disk.volume, inventory)) ?? -1) < rankOf(disk))
+  const used = inventory && diskOfVolume(guest, disk.volume, inventory);
+  // A user may give up a diverged history, which would otherwise hold up each start.
+  if (used === undefined || (supersedes(disk, used) && !isContainedIn(disk, used)))
     return `it may have the newest data, because ${nodeName} reports none as recent; repair that node first`;
   if (clones === undefined) return undefined;
   // Without a job, no later snapshot will replace the clones.

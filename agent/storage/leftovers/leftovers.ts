@@ -1,5 +1,5 @@
 import { createHash } from "node:crypto";
-import { disksOf, isRemovedVolume, type LeftoverDisk, rankOf, whyDiskIsNeeded } from "../../../crds/index.ts";
+import { disksOf, isRemovedVolume, type LeftoverDisk, whyDiskIsNeeded } from "../../../crds/index.ts";
 import { classify, QuorateError } from "../../../lib/errors.ts";
 import { rfc3339 } from "../../../lib/kube/index.ts";
 import { expiryTimeMs } from "../../../lib/remote-clock.ts";
@@ -143,7 +143,7 @@ export class Leftovers {
     const { guest, disk, shown, since } = leftover;
     const isDue = expiryTimeMs(clock) >= Date.parse(shown.expiryTime ?? "");
     if (!isDue || clock.elapsedMs() - since.elapsedMs < DAY_MS) return;
-    if (!(await isHeldElsewhere(this.#parts, guest, disk.volume, rankOf(disk)))) return;
+    if (!(await isHeldElsewhere(this.#parts, guest, disk.volume, disk))) return;
     await this.#retire(leftover, "CopyExpired", "no job updates it");
   }
 
