@@ -95,7 +95,7 @@ describe("the architecture rules", () => {
       },
       {
         folder: "controllers/ha/step",
-        only: [/^controllers\/ha\/step\//, /^crds\/index\.ts$/, /^lib\/(backoff|errors|named)\.ts$/],
+        only: [/^controllers\/ha\/step\//, /^crds\/index\.ts$/, /^lib\/(backoff|errors|named|without-undefined)\.ts$/],
         because: "a decision is a function of plain data",
       },
       {
@@ -124,7 +124,7 @@ describe("the architecture rules", () => {
         only: [
           /^controllers\/(?!relay\/)/,
           /^(crds|lib\/kube|lib\/corosync\/(conf|key))\/index\.ts$/,
-          /^lib\/(backoff|errors|clock|live-set|log|memo|named|networks|remote-clock|schedule\/index|trust-roots)\.ts$/,
+          /^lib\/(backoff|errors|clock|live-set|log|memo|named|networks|remote-clock|schedule\/index|trust-roots|without-undefined)\.ts$/,
           /^node:/,
           /^(@peculiar\/x509|asn1js|ipaddr\.js|pkijs|reflect-metadata)$/,
         ],
@@ -135,7 +135,7 @@ describe("the architecture rules", () => {
         only: [
           /^agent\/(?!keeper\/)/,
           /^(crds|lib\/kube|agent\/keeper|controllers\/relay|lib\/corosync\/(conf|key))\/index\.ts$/,
-          /^lib\/(errors|clock|log|memo|named|networks|recent-map|remote-clock|text|trust-roots)\.ts$/,
+          /^lib\/(errors|clock|log|memo|named|networks|recent-map|remote-clock|text|trust-roots|without-undefined)\.ts$/,
           /^node:/,
           /^(@peculiar\/x509|ajv|execa|fast-xml-parser|koffi|reflect-metadata)$/,
         ],
