@@ -8365,13 +8365,16 @@ export interface GuestMirrorStatus {
    */
   definition?: string;
   /**
-   * Internal. At a standby: the last definition of the peer that was acceptable, and whose volumes are all here. An
-   * unplanned Promotion falls back on it.
+   * Internal. At a standby: the last acceptable definition of the peer for each set of volumes that a copy has or may
+   * get, newest first.
+   */
+  definitions?: string[];
+  /**
+   * Internal. The first of `definitions`, as releases up to 0.3.0 stored it.
    */
   copiedDefinition?: string;
   /**
-   * Internal. At a standby: the previous `copiedDefinition`, while a second copy still has a volume that was removed
-   * since.
+   * Internal. The second of `definitions`, as releases up to 0.3.0 stored it.
    */
   laggingDefinition?: string;
   /**

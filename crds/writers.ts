@@ -390,6 +390,7 @@ export const WRITERS: readonly Writer[] = [
         "nextSyncTime",
       ),
       ...status(
+        "definitions",
         "copiedDefinition",
         "laggingDefinition",
         "promotedDataTime",

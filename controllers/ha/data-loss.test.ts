@@ -57,14 +57,6 @@ describe("the data of a guest", () => {
     assert.equal(web1({ limit: 600 }).data.oldestData, at(45));
   });
 
-  it("must not predate the last run that lacked a volume which was added again", () => {
-    const without = [
-      { ...jobs[0], status: { copies: [{ ...jobs[0].status.copies[0], nodeName: "n4", volumeNames: ["other"] }] } },
-    ];
-    const limits = [{}, { limit: 60 }].map((spec) => web1(spec, [...without, ...jobs]).data.oldestData);
-    assert.deepEqual(limits, [at(50), at(54)]);
-  });
-
   it("admit no rejected copy whose time equals that of an accepted one", () => {
     const copy = (rank) => ({ is: "Older", rank, time: at(50), chosen: {} });
     const { data, oldestData } = limitTo({ n2: copy(2), n3: copy(1) }, ({ rank }) => rank === 2);

@@ -102,7 +102,7 @@ function limitsOf(
   // A job can be deleted or edited after its source has failed. Sources of 0.2.0 do not write the status field.
   if (guest.status?.pausesWithoutTarget || pausesWithoutTarget(guest, jobs, sources.cluster))
     return { ...limitByPause(guest, found, sources, byAge), isLimitedByPause: true };
-  const byHidden = limitByHiddenData(guest, found, { ...sources, jobs });
+  const byHidden = limitByHiddenData(guest, found, sources);
   const data = byHidden?.data ?? found;
   const cause = consentCauseOf(resource, guest, found[node], sources.runEnd(node, metadata.name), node);
   const limit =

@@ -19,6 +19,7 @@ import { definitionOrWhy } from "./promoted-definition.ts";
 import { promotedVolumes } from "./promoted-volumes.ts";
 import { advance, begin } from "./promotions.ts";
 import { contactRequest, nextStatus } from "./record.ts";
+import { keptDefinitions } from "./run-definitions.ts";
 import { scheduleOf } from "./schedule.ts";
 import { isStoppedEverywhere, type Site } from "./site.ts";
 import { accept, holders } from "./standby.ts";
@@ -230,7 +231,7 @@ describe("the volumes of a recovered promotion", () => {
   });
 });
 
-it("an unplanned promotion keeps the volumes of a run that no definition describes", () => {
+it("an unplanned promotion keeps the volumes of a run whose own definition the standby has missed", () => {
   const listing = (...names) => {
     const one = guest({ volumes: names.map((name) => ({ ...ROOT, name })) });
     return definitionOf({ ...one, status: { volumes: one.spec.volumes } }, undefined);
@@ -241,12 +242,28 @@ it("an unplanned promotion keeps the volumes of a run that no definition describ
     {
       nodeNames: ["n1"],
       nodes: [{ name: "n1", role: "Standby", volumeNames: ["root", "removed", "added"], volumeCount: 3 }],
-      copiedDefinition: listing("root", "removed"),
+      definitions: [listing("root", "removed", "added", "later"), listing("root", "removed")],
       peer: { definition: listing("root", "added", "later") },
     },
   );
   const names = definitionOrWhy(site({}), mirror).spec.volumes.map(({ name }) => name);
   assert.deepEqual(names, ["root", "removed", "added"]);
+});
+
+it("a standby keeps the definitions that its copies have, and those that a later run may bring", () => {
+  const listing = (names) => JSON.stringify({ volumes: [...names].map((name) => ({ name })) });
+  const kept = (arrived, stored, ...copies) => {
+    const nodes = copies.map((names, i) => ({ name: `n${i}`, volumeNames: [...names] }));
+    const status = { definitions: stored.map(listing), nodes, nodeNames: ["n0", "n1"] };
+    const texts = keptDefinitions({ status }, arrived && listing(arrived));
+    return texts.map((text) => text.replace(/volumes|name|\W/g, "")).join();
+  };
+  assert.equal(kept("ba", ["ab"], "ab"), "ba");
+  assert.equal(kept("ac", ["abc", "ab"], "ab"), "ac,abc,ab");
+  assert.equal(kept(undefined, ["ac", "abc", "ab"], "ac", "ab"), "ac,abc,ab");
+  assert.equal(kept(undefined, ["ac", "abc", "ab"], "ac", "ac", "ab"), "ac");
+  assert.equal(kept("af", ["ae", "ad", "ac", "ab"], "ab"), "af,ae,ad,ab");
+  assert.equal(kept("ac", ["ab"]), "ac,ab");
 });
 
 it("a promotion takes HA and the start from the peer, even if only the local Guest lists the copy's volumes", () => {
@@ -584,10 +601,11 @@ describe("a Promotion", () => {
     const two = { volumes: [ROOT, { ...ROOT, name: "data" }] };
     assert.match(waiting(copy(two))?.entry.message ?? "", /no complete copy of volumes \["data"\]/);
     const given = { promotionRequest: {}, leases: undefined, vmid: 101, load: new Map() };
-    const { copiedDefinition } = nextStatus(site({ guestMirrors: [] }), copy({}), given);
+    const { definitions } = nextStatus(site({ guestMirrors: [] }), copy({}), given);
     for (const later of [
-      copy(two, { copiedDefinition }),
-      copy({}, { copiedDefinition, refusal: "no", peer: { epoch: 1, definition: "{" } }),
+      copy(two, { definitions }),
+      copy(two, { copiedDefinition: definitions[0] }),
+      copy({}, { definitions, refusal: "no", peer: { epoch: 1, definition: "{" } }),
     ])
       assert.deepEqual(
         waiting(later)?.promotionRequest?.definition.volumes.map(({ name }) => name),
@@ -598,7 +616,7 @@ describe("a Promotion", () => {
   it("omits a volume that the copy lacks only if a complete run of the mirror predates it", () => {
     const two = { volumes: [ROOT, { ...ROOT, name: "data" }] };
     const promoted = (volumeCount) => {
-      const held = { vmid: 100, nodes: [{ ...nodes[0], volumeCount }], copiedDefinition: definitionOf(guest(two)) };
+      const held = { vmid: 100, nodes: [{ ...nodes[0], volumeCount }], definitions: [definitionOf(guest(two))] };
       const { entry, promotionRequest } = waiting(copy(two, held));
       return promotionRequest?.definition.spec.volumes.map(({ name }) => name) ?? entry.reason;
     };
@@ -615,7 +633,7 @@ describe("a Promotion", () => {
     const promoted = (...latest) => {
       const peer = { epoch: 1, definition: withVolumes(...latest) };
       const { entry, promotionRequest } = waiting(
-        copy({}, { ...held, peer, copiedDefinition: withVolumes("root", "data") }),
+        copy({}, { ...held, peer, definitions: [withVolumes("root", "data")] }),
       );
       return promotionRequest?.definition.spec.volumes.map(({ name }) => name) ?? entry.reason;
     };

@@ -1,16 +1,18 @@
 /** Chooses the definition (spec and settings) with which a Promotion starts a guest. Pure. */
-import type { GuestMirror, MirroredDefinition, MirroredVolume } from "../../crds/index.ts";
+import type { GuestMirror, MirroredDefinition, MirroredVolume, MirrorVolumes } from "../../crds/index.ts";
 import { classify } from "../../lib/errors.ts";
 import { listed } from "../counted.ts";
 import { accepted, describe, merged, volumesToSend } from "./definition.ts";
 import { mirroredDisks } from "./disks.ts";
+import { addedVolumes } from "./promoted-volumes.ts";
 import {
-  addedVolumes,
-  coversCopy,
-  missingFromCopy,
-  withoutLaterVolumes,
-  withRemovedVolumes,
-} from "./promoted-volumes.ts";
+  definitionOfRun,
+  keptDefinitions,
+  limitedToRun,
+  listsExactly,
+  promotedCopy,
+  storedDefinitions,
+} from "./run-definitions.ts";
 import { guestOf, type Obstacle, peerOf, type Site } from "./site.ts";
 
 type Candidate = MirroredDefinition | Obstacle;
@@ -20,46 +22,33 @@ type Candidate = MirroredDefinition | Obstacle;
  * @param isPlanned if false, the peer sends no more data, so the standby copy must already have all volumes
  */
 export function definitionOrWhy(site: Site, record: GuestMirror, isPlanned = false): Candidate {
-  const { metadata, status: { phase, peer, copiedDefinition: copied, refusal } = {} } = record;
+  const { metadata, status: { phase, peer, refusal } = {} } = record;
   if (guestOf(site, record) === undefined && site.guests.has(metadata.name))
     return {
       reason: "NameTaken",
       message: `another Guest here has the name "${metadata.name}"; it is left as it is, and must be deleted first`,
     };
+  const [stored, copy] = [storedDefinitions(record), promotedCopy(record)];
   // The peer may have lost its GuestMirror after it released the guest.
-  const text = peer?.definition ?? (phase === "Promoting" ? copied : undefined);
+  const text = peer?.definition ?? (phase === "Promoting" ? stored[0] : undefined);
   const latest = refusal === undefined ? definitionFrom(site, record, text) : notAccepted(refusal);
-  if (isPlanned || matchesCopy(record, latest)) return latest;
-  // Definitions arrive apart from the data. If none describes the copy, one is given the copy's volumes.
-  const earlier = earlierDefinitions(site, record, latest);
-  const known = [latest, ...earlier].flatMap((each) => ("reason" in each ? [] : each));
-  const completed = (each: Candidate) => ("reason" in each ? each : withRemovedVolumes(record, each, known));
-  const candidates = [latest, ...earlier, trimmed(record, completed(latest)), ...earlier.map(completed)];
-  const [best = latest] = candidates.toSorted((a, b) => fitOf(record, b) - fitOf(record, a));
-  return "reason" in best ? best : (missingVolumes(record, best) ?? best);
+  if (isPlanned) return latest;
+  if (isValid(latest) && listsExactly(latest, copy?.volumeNames)) return ifCopied(latest, copy);
+  const earlier = [...stored.map((each) => definitionFrom(site, record, each)), ...ofLocalGuest(site, record, latest)];
+  const ofRun = definitionOfRun([latest, ...earlier].filter(isValid), copy);
+  if (ofRun !== undefined) return ifCopied(limitedToRun(ofRun, copy), copy);
+  return isValid(latest) ? ifCopied(latest, copy) : latest;
 }
 
-/** Ranks a definition by whether it lists all of the copy's volumes, and then by whether the copy has all of its. */
-function fitOf(record: GuestMirror, candidate: Candidate): number {
-  if ("reason" in candidate) return -1;
-  return 2 * Number(coversCopy(record, candidate)) + Number(missingVolumes(record, candidate) === undefined);
+function isValid(candidate: Candidate): candidate is MirroredDefinition {
+  return !("reason" in candidate);
 }
 
-/** The definitions of the standby copies' runs, or else the local Guest's. Empty if there is neither. */
-function earlierDefinitions(site: Site, record: GuestMirror, latest: Candidate): Candidate[] {
-  const { phase, peer, copiedDefinition: copied, refusal } = record.status ?? {};
-  const wasTried = refusal === undefined && phase === "Promoting" && peer?.definition === undefined;
-  if (guestOf(site, record) !== undefined && (copied === undefined || wasTried)) {
-    const own = definitionFrom(site, record, undefined);
-    // Only the peer knows whether the guest ran, and with which settings: the local Guest is new or was demoted.
-    return ["reason" in own || "reason" in latest ? own : { ...latest, spec: own.spec, volumes: own.volumes }];
-  }
-  const texts = [copied, record.status?.laggingDefinition];
-  return texts.flatMap((text) => (text === undefined ? [] : trimmed(record, definitionFrom(site, record, text))));
-}
-
-function trimmed(record: GuestMirror, candidate: Candidate): Candidate {
-  return "reason" in candidate ? candidate : withoutLaterVolumes(record, candidate);
+/** The local Guest describes a former primary's own data. Only the peer knows whether it ran, and with which settings. */
+function ofLocalGuest(site: Site, record: GuestMirror, latest: Candidate): Candidate[] {
+  if (guestOf(site, record) === undefined) return [];
+  const own = definitionFrom(site, record, undefined);
+  return [isValid(own) && isValid(latest) ? { ...latest, spec: own.spec, volumes: own.volumes } : own];
 }
 
 /** Merges the peer's guest definition (`text`) into the local Guest's spec, which is kept if `text` is undefined. */
@@ -87,35 +76,21 @@ function notAccepted(message: string): Obstacle {
   return { reason: "NotAccepted", message };
 }
 
-function matchesCopy(record: GuestMirror, candidate: Candidate): boolean {
-  return !("reason" in candidate) && missingVolumes(record, candidate) === undefined && coversCopy(record, candidate);
-}
-
 /** DataMissing if the copy lacks a volume of the definition, because the guest would get an empty disk in its place. */
-function missingVolumes(record: GuestMirror, definition: MirroredDefinition): Obstacle | undefined {
-  const missing = missingFromCopy(record, definition);
-  if (definition.volumes.length > 0 && missing.length === 0) return undefined;
+function ifCopied(definition: MirroredDefinition, copy: MirrorVolumes | undefined): Candidate {
+  const missing = definition.volumes.flatMap(({ name }) => (copy?.volumeNames?.includes(name) ? [] : name));
+  if (definition.volumes.length > 0 && missing.length === 0) return definition;
   return {
     reason: "DataMissing",
     message: `this site has no complete copy of volumes [${listed(missing)}]; wait for the next run`,
   };
 }
 
-/** The peer's latest guest definition that lists exactly the volumes of the standby copy. */
-export function copiedDefinition(site: Site, record: GuestMirror): string | undefined {
-  const { peer, copiedDefinition: before } = record.status ?? {};
-  if (peer?.definition === undefined || peer.definition === before) return before;
-  return matchesCopy(record, definitionFrom(site, record, peer.definition)) ? peer.definition : before;
-}
-
-/** The definition that preceded `copied`, for as long as a forwarded copy has a volume that `copied` does not list. */
-export function laggingDefinition(site: Site, record: GuestMirror, copied: string | undefined): string | undefined {
-  const { copiedDefinition: previous, laggingDefinition: before, nodes = [], nodeNames = [] } = record.status ?? {};
-  if (copied === previous && before === undefined) return undefined;
-  const definition = definitionFrom(site, record, copied);
-  const copies = nodes.filter(({ name }) => nodeNames.includes(name));
-  const isCovered = !("reason" in definition) && copies.every((copy) => coversCopy(record, definition, copy));
-  return isCovered ? undefined : (before ?? previous);
+/** The next `status.definitions` of a standby, or of a site that is being promoted. */
+export function nextDefinitions(site: Site, record: GuestMirror): string[] {
+  const text = record.status?.peer?.definition;
+  const isNew = text !== undefined && text !== storedDefinitions(record)[0];
+  return keptDefinitions(record, isNew && isValid(definitionFrom(site, record, text)) ? text : undefined);
 }
 
 /** The volumes that the peer has only declared, and whose disks a promotion created that an etcd restore has erased. */
@@ -132,7 +107,7 @@ export function erasedVolumes(site: Site, record: GuestMirror): MirroredVolume[]
 
 /** The definition for a primary that has lost its Guest: the last one that it sent, or else that of the local Guest. */
 export function returnedDefinition(site: Site, record: GuestMirror): string | undefined {
-  const [guest, peer, copied] = [guestOf(site, record), peerOf(site, record), record.status?.copiedDefinition];
+  const [guest, peer, copied] = [guestOf(site, record), peerOf(site, record), storedDefinitions(record)[0]];
   const own = guest && describe(guest, site.resources.get(guest.metadata.name), site.jobs);
   try {
     return peer === undefined || copied === undefined ? own : JSON.stringify(accepted(copied, peer, guest?.spec));

@@ -1,5 +1,5 @@
 /** Lists the volumes of a guest that is being promoted. Pure. */
-import type { Guest, GuestMirror, MirroredDefinition, MirroredVolume, MirrorVolumes } from "../../crds/index.ts";
+import type { Guest, GuestMirror, MirroredDefinition, MirroredVolume } from "../../crds/index.ts";
 import { acceptedVolumes, volumesToSend } from "./definition.ts";
 import { type MirroredDisk, mirroredDisks } from "./disks.ts";
 import { heldOf, peerOf, type Site } from "./site.ts";
@@ -25,59 +25,6 @@ export function promotedVolumes(
   ]);
   const promoted = isPrepared && heldOf(record)?.volumeNames;
   return promoted ? listed.filter(({ name }) => promoted.includes(name)) : listed;
-}
-
-/** Whether the definition lists every volume of `copy`, by default the one that is promoted. */
-export function coversCopy(record: GuestMirror, { volumes }: MirroredDefinition, copy = bestCopy(record)): boolean {
-  return (copy?.volumeNames ?? []).every((held) => volumes.some(({ name }) => name === held));
-}
-
-/** The volumes of the definition that the promoted copy lacks. */
-export function missingFromCopy(record: GuestMirror, { volumes }: MirroredDefinition): string[] {
-  const { volumeNames = [] } = bestCopy(record) ?? {};
-  return volumes.flatMap(({ name }) => (volumeNames.includes(name) ? [] : name));
-}
-
-/** The first node's copy. Until a new first node has one, a promotion would wait for the newest other copy. */
-function bestCopy(record: GuestMirror): MirrorVolumes | undefined {
-  const held = heldOf(record);
-  if (held?.volumeNames?.length) return held;
-  return record.status?.nodes?.toSorted((a, b) => (b.dataTime ?? "").localeCompare(a.dataTime ?? ""))[0];
-}
-
-/** Omits the volumes that were added to the spec after the run of the copy that is promoted. */
-export function withoutLaterVolumes(record: GuestMirror, definition: MirroredDefinition): MirroredDefinition {
-  const { volumeNames = [], volumeCount = Infinity } = heldOf(record) ?? {};
-  // Otherwise a missing volume may be a lost one, or may have replaced one of the run.
-  if (volumeNames.length < volumeCount || !coversCopy(record, definition)) return definition;
-  const { spec, volumes } = definition;
-  const isIn = (list: readonly { name: string }[] | undefined, name: string) =>
-    list?.some((volume) => volume.name === name);
-  const isKept = ({ name }: { name: string }) =>
-    volumeNames.includes(name) || !isIn(volumes, name) || !isIn(spec.volumes, name);
-  return {
-    ...definition,
-    spec: { ...spec, volumes: spec.volumes?.filter(isKept) ?? [] },
-    volumes: volumes.filter(isKept),
-  };
-}
-
-/** Adds the copy's volumes that the spec lacks, such as those removed after its run, from the `others`. */
-export function withRemovedVolumes(
-  record: GuestMirror,
-  definition: MirroredDefinition,
-  others: readonly MirroredDefinition[],
-): MirroredDefinition {
-  const { volumeNames = [] } = heldOf(record) ?? {};
-  const [declared, volumes] = [[...(definition.spec.volumes ?? [])], [...definition.volumes]];
-  // Keep each at its position, which can decide the boot disk and the device name.
-  for (const [i, volume] of others.flatMap(({ spec }) => [...(spec.volumes ?? []).entries()])) {
-    const { name, storageName, size } = volume;
-    if (!volumeNames.includes(name) || declared.some((other) => other.name === name)) continue;
-    declared.splice(i, 0, volume);
-    volumes.push({ name, storageName, size });
-  }
-  return { ...definition, spec: { ...definition.spec, volumes: declared }, volumes };
 }
 
 /** The volumes of a definition's spec that have one of these disks. They may have had none when it was sent. */

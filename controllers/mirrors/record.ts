@@ -15,7 +15,7 @@ import {
 import type { Lease } from "../../lib/kube/index.ts";
 import { describe, sha256, volumesToSend } from "./definition.ts";
 import { type MirroredDisk, mirroredDisks, unrecordedPrimary } from "./disks.ts";
-import { copiedDefinition, erasedVolumes, laggingDefinition, returnedDefinition } from "./promoted-definition.ts";
+import { erasedVolumes, nextDefinitions, returnedDefinition } from "./promoted-definition.ts";
 import { promotedVolumes } from "./promoted-volumes.ts";
 import { isCaughtUp, scheduleOf } from "./schedule.ts";
 import {
@@ -106,7 +106,7 @@ export function nextStatus(site: Site, record: GuestMirror, given: Given): Guest
   );
   const { phase, epoch, handover } = standing;
   const place = { ...placeOf(site, record, guest, standing, given), ...erasedPlace(record, standing, promoted) };
-  const copied = roleOf(phase) === "Standby" || phase === "Promoting" ? copiedDefinition(site, record) : undefined;
+  const definitions = roleOf(phase) === "Standby" || phase === "Promoting" ? nextDefinitions(site, record) : [];
   const status = {
     observedGeneration: record.metadata.generation,
     role: roleOf(phase),
@@ -125,8 +125,7 @@ export function nextStatus(site: Site, record: GuestMirror, given: Given): Guest
     ...place,
     sourceDataTime: [...(was.nodes ?? []), was].find(({ dataTime }) => dataTime === place.dataTime)?.sourceDataTime,
     definition: definitionOf(site, record, guest, standing),
-    copiedDefinition: copied,
-    laggingDefinition: copied && laggingDefinition(site, record, copied),
+    definitions: definitions.length > 0 ? definitions : undefined,
     promotedDataTime: promotedDataTime(site, record, standing),
   };
   return Object.fromEntries(Object.entries(status).filter(([, value]) => value !== undefined));

@@ -13,6 +13,7 @@ import { acceptedVolumes } from "./definition.ts";
 import { type MirroredDisk, mirroredDisks } from "./disks.ts";
 import { erasedVolumes } from "./promoted-definition.ts";
 import { distinct } from "./promoted-volumes.ts";
+import { storedDefinitions } from "./run-definitions.ts";
 import { isConverting, isCopyGone, peerOf, type Site } from "./site.ts";
 
 export type Acceptance = { readonly volumes: MirroredVolume[] } | { readonly refusal: string };
@@ -29,9 +30,7 @@ export function accept(site: Site, record: GuestMirror): Acceptance {
   try {
     if (status.peer?.definition !== undefined) volumes = acceptedVolumes(status.peer.definition, peer);
     // Keep volumes that the primary has removed since the last complete mirror run: a promotion uses that run's spec.
-    const copied = [status.copiedDefinition, status.laggingDefinition].flatMap((text) =>
-      text === undefined ? [] : acceptedVolumes(text, peer),
-    );
+    const copied = storedDefinitions(record).flatMap((text) => acceptedVolumes(text, peer));
     volumes = distinct([...volumes, ...copied, ...erasedVolumes(site, record)]);
   } catch (error) {
     return { refusal: classify(error).message };

@@ -187,12 +187,12 @@ export class MirrorRules {
     if (start === undefined || health.restoredAt < start.t * 1000) return false;
     const peer = this.#sites.peerOf(cluster);
     const atPeer = peer.api.peek(GUESTS, { namespace: NAMESPACE, name });
-    const { definition, copiedDefinition } = this.#sites.record(peer, name)?.status ?? {};
+    const { definition, definitions = [] } = this.#sites.record(peer, name)?.status ?? {};
     const parsed = (texts: (string | undefined)[]) => texts.flatMap((text) => (text ? JSON.parse(text) : []));
     // A peer without the Guest can only return a definition.
     const specs = [
-      ...(atPeer ? [atPeer] : parsed([definition, copiedDefinition])),
-      ...parsed([status?.peer?.definition, status?.copiedDefinition, status?.laggingDefinition]),
+      ...(atPeer ? [atPeer] : parsed([definition, ...definitions])),
+      ...parsed([status?.peer?.definition, ...(status?.definitions ?? [])]),
       ...restoredGuests.filter(({ metadata }) => metadata.name === name),
     ].map(({ spec }): GuestSpec => spec);
     return !specs.some(({ volumes }) => volumes?.some((each) => each.name === volume));

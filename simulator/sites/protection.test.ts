@@ -147,7 +147,7 @@ describe("a planned promotion", () => {
     using sites = await TwoSites.mirrored({ hosts: 2, copies: 1, others: [web] });
     const { a, b, guests } = sites;
     await edit(a, GUESTS, db, { spec: { startOrder: 1 } });
-    await sites.until("both copies", () => b.record(web)?.status?.copiedDefinition !== undefined);
+    await sites.until("both copies", () => b.record(web)?.status?.dataTime !== undefined);
     const [ofDb, ofWeb] = [db, web].map((name) => b.record(name)?.status?.nodeNames?.[0]);
     assert.notEqual(ofDb, ofWeb);
     sites.disks.transfers.slow.set(ofDb, 15_000);

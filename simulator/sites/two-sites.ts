@@ -135,10 +135,7 @@ export class TwoSites {
     sites.#write();
     const start = { metadata: { annotations: { [REQUEST_ANNOTATION]: "Start/first" } } };
     await a.admin.mergePatch(GUESTS, { namespace: NAMESPACE, name: GUEST }, start, { fieldManager: "kubectl" });
-    await sites.until(
-      "the first copy",
-      () => b.record(GUEST)?.status?.copiedDefinition !== undefined && sites.runsAt === "a",
-    );
+    await sites.until("the first copy", () => b.record(GUEST)?.status?.dataTime !== undefined && sites.runsAt === "a");
     return sites;
   }
 

@@ -5,6 +5,7 @@ import type { Host } from "../../host/index.ts";
 import {
   byStorage,
   type GuestVolume,
+  hasSameWrites,
   isRetainedId,
   type Observed,
   type ReplicationStorage,
@@ -98,29 +99,34 @@ async function areCurrent(
  * @returns each copy's newest snapshot, or undefined if something must be sent
  */
 function confirmable(
-  { job, mirror, volumes }: ReplicationRequest,
+  request: ReplicationRequest,
   disks: readonly VolumeState[],
   copies: readonly VolumeState[],
   stamp: Stamp,
 ): Current[] | undefined {
   const name = copies[0]?.versions.at(-1)?.name;
   const current = [];
-  for (const [i, ref] of volumes.entries()) {
+  for (const [i, ref] of request.volumes.entries()) {
     const [disk, copy] = [disks[i], copies[i]];
     const last = copy?.versions.at(-1);
-    // A copy without a stamp needs a new snapshot even if the guest wrote nothing.
-    if (last?.stamp === undefined || last.name !== name || copy?.replicaOf !== job) return undefined;
-    const at = disk?.versions.findIndex(({ id }) => id === last.id) ?? -1;
-    // Do not skip the replication run if the copy lacks a snapshot taken for a GuestSnapshot, Backup or mirror.
-    if (at < 0 || disk?.versions.slice(at + 1).some((newer) => isRetainedId(newer.job))) return undefined;
-    // For a mirror, read the run number from the local snapshot: the peer site's run numbers are not comparable.
-    const { run, epoch = 0 } = (mirror === undefined ? last : disk?.versions[at])?.stamp ?? {};
-    if (run !== stamp.run || disk?.writtenBytes || (mirror !== undefined && epoch !== mirror.epoch)) return undefined;
-    // A volume that has left the set has this snapshot too, and may have been written since.
-    if (disk?.versions[at]?.stamp?.volumeNames?.join() !== stamp.volumeNames?.join()) return undefined;
+    if (last === undefined || last.name !== name || copy?.replicaOf !== request.job) return undefined;
+    if (disk === undefined || disk.writtenBytes || !mayRestamp(request, disk, last, stamp)) return undefined;
     current.push({ ref, last });
   }
   return current;
+}
+
+/** Whether the copy's snapshot `last` can stand for a new one of `disk`, provided that nothing was written. */
+function mayRestamp({ mirror }: ReplicationRequest, { versions }: VolumeState, last: Snapshot, stamp: Stamp): boolean {
+  const at = versions.findIndex(({ id }) => id === last.id);
+  // The copy also needs the snapshots taken for a GuestSnapshot, Backup or mirror.
+  if (last.stamp === undefined || at < 0 || versions.slice(at + 1).some(({ job }) => isRetainedId(job))) return false;
+  const taken = versions[at]?.stamp;
+  // A volume that has left the run has this snapshot too, and may have been written since.
+  const hasSameVolumes = taken?.volumeNames?.join() === stamp.volumeNames?.join();
+  if (mirror === undefined) return last.stamp.run === stamp.run && (hasSameVolumes || hasSameWrites(taken, stamp));
+  // The peer site's run numbers are not comparable, so the local snapshot's counts.
+  return taken?.run === stamp.run && taken.epoch === mirror.epoch && hasSameVolumes;
 }
 
 /** Caches the last pair of snapshot ids with equal content, by host, job and volume. Snapshots are immutable. */

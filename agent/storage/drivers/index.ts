@@ -15,7 +15,7 @@ export { copyAcross, differingBytes, type FileSystem, NEW_ROOT_MARK, requireOwne
 export { requireGuest } from "./guest-mark.ts";
 export { forgetIdleStamp, idleStamp, rememberIdleStamp } from "./idle-stamps.ts";
 export type { IncomingCopies } from "./incoming.ts";
-export { type CompleteRun, manifestOf, newestCompleteSet, newestRun } from "./manifest.ts";
+export { type CompleteRun, hasSameWrites, manifestOf, newestCompleteSet, newestRun } from "./manifest.ts";
 export { mirrorEpochOn } from "./mirror-epoch.ts";
 export { requireMounted } from "./mounted-folder.ts";
 export {

@@ -6,7 +6,11 @@ import { asStamp } from "./stamp.ts";
 const STAMP = { run: 1, sequence: 1, dataTime: "2026-11-01T00:00:00Z" };
 
 /** A snapshot of a run of these volumes. */
-const of = (name: string, ...volumes: string[]) => ({ name, job: "100-2", stamp: manifestOf(volumes) });
+const of = (name: string, ...volumes: string[]) => ({
+  name,
+  job: "100-2",
+  stamp: { run: 1, sequence: name.charCodeAt(0), ...manifestOf(volumes) },
+});
 const copy = (volume: string, ...versions: object[]) => ({
   id: { vmid: 100, volume },
   exists: versions.length > 0,
@@ -48,6 +52,12 @@ describe("the newest complete run", () => {
       assert.deepEqual([usable(...states), newestCompleteSet(states)], ["c root", undefined]);
     }
     assert.equal(usable(copy("data", a, b), copy("root", a, of("c", "root"), b)), "b data root");
+  });
+
+  test("keeps the volumes of an earlier run if the guest has not run since", () => {
+    const final = (snapshot, run) => ({ ...snapshot, stamp: { ...snapshot.stamp, run, final: true } });
+    const after = (run) => usable(copy("root", final(a, 1), final(of("c", "root"), run)), copy("data", final(a, 1)));
+    assert.deepEqual([after(1), after(2)], ["a root data", "c root"]);
   });
 
   test("gains no volume by a GuestSnapshot that arrives ahead of its run", () => {

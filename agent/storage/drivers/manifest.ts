@@ -2,6 +2,7 @@
  * Finds the state from which a guest's copies can start. Each replication run lists its volumes in the stamps of its
  * snapshots, so a run is complete on a node when none of them lacks the snapshot (manifest.pml). Pure.
  */
+import { compare } from "../../../crds/index.ts";
 import { isRetainedId } from "./names.ts";
 import type { Snapshot } from "./snapshot.ts";
 import type { Stamp } from "./stamp.ts";
@@ -31,7 +32,15 @@ export function manifestOf(names: readonly string[]): Required<Pick<Stamp, "volu
 export function newestRun(states: readonly VolumeState[]): CompleteRun | undefined {
   // A GuestSnapshot arrives before the run that carries it, so it must not make a returned volume look current.
   const run = newest(states, ({ job, stamp }) => !isRetainedId(job) || stamp?.volumes !== undefined);
-  return run !== undefined && run.volumes.length < states.length ? run : newest(states, () => true);
+  if (run === undefined || run.volumes.length === states.length) return newest(states, () => true);
+  // A job can follow a move of a stopped guest, which also sent its unreplicated volumes.
+  const whole = newest(states, ({ name }) => having(name, states).length === states.length);
+  return hasSameWrites(whole?.stamp, run.stamp) ? whole : run;
+}
+
+/** Whether the guest has not run between two snapshots of one disk. */
+export function hasSameWrites(a: Stamp | undefined, b: Stamp | undefined): boolean {
+  return a !== undefined && b !== undefined && compare(a, b) === "Same";
 }
 
 /** The newest complete run, if it has all these volumes. An earlier one would undo that run's writes. */

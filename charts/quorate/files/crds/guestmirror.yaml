@@ -332,14 +332,23 @@ spec:
                   type: string
                   maxLength: 262144
                   description: 'Internal. At a primary: the Guest and its HA settings in JSON, as they are sent to the peer.'
+                definitions:
+                  type: array
+                  maxItems: 16
+                  x-kubernetes-list-type: atomic
+                  description: 'Internal. At a standby: the last acceptable definition of the peer for each set of volumes that a copy has or may get, newest first.'
+                  items:
+                    type: string
+                    maxLength: 262144
+                    description: One definition.
                 copiedDefinition:
                   type: string
                   maxLength: 262144
-                  description: 'Internal. At a standby: the last definition of the peer that was acceptable, and whose volumes are all here. An unplanned Promotion falls back on it.'
+                  description: Internal. The first of `definitions`, as releases up to 0.3.0 stored it.
                 laggingDefinition:
                   type: string
                   maxLength: 262144
-                  description: 'Internal. At a standby: the previous `copiedDefinition`, while a second copy still has a volume that was removed since.'
+                  description: Internal. The second of `definitions`, as releases up to 0.3.0 stored it.
                 promotedDataTime:
                   type: string
                   format: date-time
