@@ -1,5 +1,5 @@
 /** Checks that moves of volumes between storages finish, keep copies usable, and leave no disks behind. */
-import { volumeName } from "../../agent/storage/drivers/index.ts";
+import {type VolumeId,  volumeName } from "../../agent/storage/drivers/index.ts";
 import {
   findCondition,
   GUESTS,
@@ -13,7 +13,7 @@ import {
 } from "../../crds/index.ts";
 import { NAMESPACE } from "../cluster-objects.ts";
 import type { Writer } from "../disks/disks.ts";
-import { isTorn, numberOf } from "../disks/records.ts";
+import {includes,  isTorn, numberOf } from "../disks/records.ts";
 import type { Stage } from "../stage.ts";
 
 export interface Leak {
@@ -65,11 +65,7 @@ export class UsableCopies {
       const key = `${metadata.uid} ${node} ${disks.emptied.get(node)}`;
       const volumes = writer.volumes.map(({ volume }) => volume).join();
       const [storages, known] = [writer.volumes.map((id) => disks.at(node).poolOf(id).storage).join(), before.get(key)];
-      // A job sets a copy aside if it shares no snapshot with the guest's disk.
-      const idsOn = (host = "") =>
-        writer.volumes.flatMap((id) => disks.at(host).find(id)?.snapshots ?? []).map(({ id }) => id);
-      const atSource = idsOn(object.status?.nodeName);
-      if (known === undefined && !idsOn(node).some((id) => atSource.includes(id))) return [];
+      if (known === undefined && this.#isObsolete(writer, node, object.status?.nodeName)) return [];
       if (disks.at(node).startable(writer.volumes) !== undefined) {
         const blank = writer.volumes
           .flatMap((id) => disks.at(node).find(id) ?? [])
@@ -90,6 +86,18 @@ export class UsableCopies {
       const isAsRestored = isRestoreUnsettled && writer.volumes.map(restoredOf).join() === storages;
       return { guest, node, hasOtherStorage: known.storages !== storages, isAsRestored, lacksOnlyBlank };
     });
+  }
+
+  /**
+   * Whether a job must set the copy aside, because it shares no snapshot with the guest's disks. If the guest has
+   * abandoned the copy's writes, one such volume is enough: no start may combine it with the current data.
+   */
+  #isObsolete({ volumes, newest }: Writer, node: string, source = ""): boolean {
+    const { disks } = this.#world;
+    const idsOn = (host: string, id: VolumeId) => disks.at(host).find(id)?.snapshots.map((each) => each.id) ?? [];
+    const lacksBase = (id: VolumeId) => !idsOn(node, id).some((each) => idsOn(source, id).includes(each));
+    const isAbandoned = !includes(newest, disks.at(node).startable(volumes)?.content);
+    return isAbandoned ? volumes.some(lacksBase) : volumes.every(lacksBase);
   }
 }
 

@@ -116,7 +116,7 @@ export async function recordEpoch(copies: readonly HeldData[], epoch: number, pa
  * ReplicationJobs carry it to the other nodes.
  */
 export async function activate(volumes: readonly GuestVolume[], epoch: number, parts: MirrorParts): Promise<void> {
-  const { clock, node, log, replication: ofNode } = parts;
+  const { clock, node } = parts;
   // Finish a rollback that an agent crash interrupted, which leaves the volume under another name.
   for (const volume of volumes) await driverOf(parts, volume).replication.finishRecoveryPoint(volume);
   let found = await heldOf(volumes, parts);
@@ -132,26 +132,14 @@ export async function activate(volumes: readonly GuestVolume[], epoch: number, p
   // An interrupted disk restore may have left its journal file here. If the disks have since become standby copies,
   // remove the file, or it would block the promoted guest's start or roll its disks back.
   if (!found.some(isOwn)) await parts.host.removeFile(journalFile(held[0].volume.vmid));
-  // A copy that lacks the snapshot being promoted is inconsistent with the other volumes. Make it a recovery point.
-  const removed = (await unlistedCopies(held[0], volumes, parts)).filter(({ state }) =>
-    state.versions.every(({ name }) => name !== set.name),
-  );
-  for (const { volume } of [...found.filter((one) => !held.includes(one) && !isOwn(one)), ...removed]) {
-    await driverOf(parts, volume).replication.setAside(volume, clock.wallMs());
-    ofNode.onRecoveryPoint();
+  // A volume that is added again must not get data from before this run. If the run is of the guest's own disks, it
+  // continues here, and keeps those of removed volumes.
+  for (const other of [...found, ...(await unlistedDisks(held[0], volumes, parts))]) {
+    if (other.state.versions.some(({ name }) => name === set.name) || (isOwn(other) && held.some(isOwn))) continue;
+    await driverOf(parts, other.volume).replication.setAside(other.volume, clock.wallMs());
+    parts.replication.onRecoveryPoint();
   }
-  for (const { volume, state } of held.filter((one) => !isOwn(one))) {
-    const driver = driverOf(parts, volume);
-    const snapshot = state.versions.find(({ name }) => name === set.name);
-    if (snapshot !== undefined && (snapshot !== state.versions.at(-1) || (state.writtenBytes ?? 0) > 0)) {
-      const kept = await driver.replication.rollBackWithRecoveryPoint(volume, job, snapshot, clock.wallMs());
-      log.warn({ volume: volume.volume, kept }, `rolled back to ${set.name}; newer data are kept as a recovery point`);
-      ofNode.onRecoveryPoint();
-    }
-    // Until the new snapshot exists, only this stamp shows that the disk is not the primary's of the previous epoch.
-    await driver.replication.stamp(volume, snapshot?.stamp && { ...snapshot.stamp, epoch });
-    await driver.activate(volume, state.guest);
-  }
+  for (const copy of held.filter((one) => !isOwn(one))) await activateAt(set.name, copy, epoch, parts);
   const now = await heldOf(
     held.map(({ volume }) => volume),
     parts,
@@ -166,15 +154,29 @@ export async function activate(volumes: readonly GuestVolume[], epoch: number, p
   }
 }
 
-/** The copies of volumes that the mirror no longer sends. A volume that is added again must not get such old data. */
-async function unlistedCopies(one: HeldData, listed: readonly GuestVolume[], parts: MirrorParts): Promise<HeldData[]> {
-  const copies = parts.inventory.disks
-    .filter(({ vmid, uid }) => vmid === one.volume.vmid && uid === one.state.guest)
-    .filter(
-      ({ role, volume }) => (role === "Copy" || role === "Incomplete") && listed.every((it) => it.volume !== volume),
-    )
+/** Makes a copy writable, with the data of the snapshot `name`. */
+async function activateAt(name: string, { volume, state }: HeldData, epoch: number, parts: MirrorParts): Promise<void> {
+  const driver = driverOf(parts, volume);
+  const snapshot = state.versions.find((each) => each.name === name);
+  if (snapshot !== undefined && (snapshot !== state.versions.at(-1) || (state.writtenBytes ?? 0) > 0)) {
+    const job = ownerId(volume.vmid, "mirror");
+    const kept = await driver.replication.rollBackWithRecoveryPoint(volume, job, snapshot, parts.clock.wallMs());
+    parts.log.warn({ volume: volume.volume, kept }, `rolled back to ${name}; newer data are kept as a recovery point`);
+    parts.replication.onRecoveryPoint();
+  }
+  // Until the new snapshot exists, only this stamp shows that the disk is not the primary's of the previous epoch.
+  await driver.replication.stamp(volume, snapshot?.stamp && { ...snapshot.stamp, epoch });
+  await driver.activate(volume, state.guest);
+}
+
+/** The guest's disks and copies of volumes that the mirror no longer lists. */
+function unlistedDisks(one: HeldData, listed: readonly GuestVolume[], parts: MirrorParts): Promise<HeldData[]> {
+  const volumes = parts.inventory.disks
+    .filter(({ vmid, uid, role }) => vmid === one.volume.vmid && uid === one.state.guest && role !== "Branch")
+    .filter(({ volume }) => listed.every((each) => each.volume !== volume))
+    .filter(({ storageName }) => parts.storages.of(storageName)?.replication !== undefined)
     .map(({ volume, storageName }) => ({ ...one.volume, volume, storage: storageName }));
-  return (await heldOf(copies, parts)).filter((copy) => !isOwn(copy));
+  return heldOf(volumes, parts);
 }
 
 /** Whether disks that the standby did not list were left out when the others became copies. They may be ahead. */
