@@ -1,5 +1,5 @@
 /** Checks that moves of volumes between storages finish, keep copies usable, and leave no disks behind. */
-import {type VolumeId,  volumeName } from "../../agent/storage/drivers/index.ts";
+import { type VolumeId, volumeName } from "../../agent/storage/drivers/index.ts";
 import {
   findCondition,
   GUESTS,
@@ -13,7 +13,7 @@ import {
 } from "../../crds/index.ts";
 import { NAMESPACE } from "../cluster-objects.ts";
 import type { Writer } from "../disks/disks.ts";
-import {includes,  isTorn, numberOf } from "../disks/records.ts";
+import { includes, isTorn, numberOf } from "../disks/records.ts";
 import type { Stage } from "../stage.ts";
 
 export interface Leak {
@@ -94,7 +94,11 @@ export class UsableCopies {
    */
   #isObsolete({ volumes, newest }: Writer, node: string, source = ""): boolean {
     const { disks } = this.#world;
-    const idsOn = (host: string, id: VolumeId) => disks.at(host).find(id)?.snapshots.map((each) => each.id) ?? [];
+    const idsOn = (host: string, id: VolumeId) =>
+      disks
+        .at(host)
+        .find(id)
+        ?.snapshots.map((each) => each.id) ?? [];
     const lacksBase = (id: VolumeId) => !idsOn(node, id).some((each) => idsOn(source, id).includes(each));
     const isAbandoned = !includes(newest, disks.at(node).startable(volumes)?.content);
     return isAbandoned ? volumes.some(lacksBase) : volumes.every(lacksBase);
