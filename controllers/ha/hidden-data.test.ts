@@ -29,7 +29,17 @@ test("older data need consent while the newest complete run is unusable", () => 
 
 test("older data need consent if another volume makes intact synchronous writes unusable", () => {
   const disks = [
-    { vmid: 100, volume: "root", storageName: "tank", role: "Copy", run: 1, sequence: 10, dataTime, ...within, ...including },
+    {
+      vmid: 100,
+      volume: "root",
+      storageName: "tank",
+      role: "Copy",
+      run: 1,
+      sequence: 10,
+      dataTime,
+      ...within,
+      ...including,
+    },
   ];
   const on = (state) => ({
     inventories: [{ metadata: { name: "n2" }, status: { disks, storages: [{ name: "tank", state }] } }],

@@ -7,10 +7,10 @@ import {
   type DiskReport,
   disksOf,
   type Guest,
-  newVolumes,
   isFurther,
-  stateOn,
+  newVolumes,
   requiredVolumes,
+  stateOn,
   type UsableData,
 } from "../../crds/index.ts";
 import { Memo } from "../../lib/memo.ts";

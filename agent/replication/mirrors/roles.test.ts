@@ -75,3 +75,17 @@ test("a promotion does not roll the guest's disks back to the leftover copy of a
     [],
   );
 });
+
+test("a promotion from copies sets aside every disk and copy outside their run", async () => {
+  using host = new FakeHost();
+  const abandoned = { guest: "u", versions: [{ name: "abandoned", job: "100-2" }] };
+  const copy = { guest: "u", replicaOf: "100-mirror", versions: [mirrored] };
+  const states = { root: copy, data: copy, own: abandoned, copied: { ...abandoned, replicaOf: "100-2" } };
+  const disks = Object.keys(states).map((volume) => ({ vmid: 100, uid: "u", volume, storageName: "tank" }));
+  const { parts } = await interruptedRestore(host, {});
+  const [driver, setAside] = [parts.storages.of(), []];
+  driver.inspect = async (ids) => ids.map((id) => ({ id, exists: true, ...states[id.volume] }));
+  driver.replication.setAside = async ({ volume }) => setAside.push(volume);
+  await activate(volumes, 2, { ...parts, inventory: { disks } });
+  assert.deepEqual(setAside, ["own", "copied"]);
+});
