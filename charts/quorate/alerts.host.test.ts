@@ -5,8 +5,8 @@ import { join } from "node:path";
 import { before, describe, it } from "node:test";
 import { execa } from "execa";
 import { load } from "js-yaml";
-import { metricEntries } from "../../e2e/compatibility/surface-names.ts";
-import { readSources } from "../../e2e/compatibility/syntax.ts";
+import { metricEntries } from "../../e2e/docs/surface-names.ts";
+import { readSources } from "../../e2e/docs/syntax.ts";
 import { ensureHostPackages } from "../../e2e/lab/index.ts";
 
 const read = (path) => readFileSync(join(import.meta.dirname, path), "utf8");

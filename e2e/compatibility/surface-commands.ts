@@ -3,7 +3,7 @@ import { globSync } from "node:fs";
 import { createRequire } from "node:module";
 import { dirname, join, normalize } from "node:path";
 import type { Command } from "commander";
-import { callsOf, type Node, nameOf, propertiesOf, resolved, type Source, textOf, textsIn } from "./syntax.ts";
+import { callsOf, type Node, nameOf, propertiesOf, resolved, type Source, textOf, textsIn } from "../docs/syntax.ts";
 
 /**
  * The type that each command prints with `-o json`, and the key above it. objects.api.test.ts compares printed reports,

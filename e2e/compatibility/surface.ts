@@ -6,11 +6,17 @@
  */
 import { globSync, readFileSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
+import {
+  annotationEntries,
+  conditionEntries,
+  metricEntries,
+  reasonEntries,
+  spelledWords,
+} from "../docs/surface-names.ts";
+import { readSources } from "../docs/syntax.ts";
 import { ROOT } from "./release.ts";
 import { apiEntries, chartEntries, definitionsOf } from "./surface-api.ts";
 import { pluginEntries, programEntries, reportEntries } from "./surface-commands.ts";
-import { annotationEntries, conditionEntries, metricEntries, reasonEntries, spelledWords } from "./surface-names.ts";
-import { readSources } from "./syntax.ts";
 
 const LIST = join(import.meta.dirname, "surface.txt");
 const HEADER = "# What the manual of the last release shows: see docs/reference/versions.md.\n";

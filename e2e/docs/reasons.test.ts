@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { globSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, it } from "node:test";
-import { reasonEntries } from "../compatibility/surface-names.ts";
-import { readSources } from "../compatibility/syntax.ts";
+import { reasonEntries } from "./surface-names.ts";
+import { readSources } from "./syntax.ts";
 
 const root = join(import.meta.dirname, "../..");
 /** The lab and the benchmarks have reasons in the same table, which no user meets. */
