@@ -65,13 +65,8 @@ export function tieProblem({
   ];
 }
 
-function roleProblem(site: Site, record: GuestMirror): Explanation | undefined {
-  const { metadata, spec, status = {} } = record;
-  const { phase, peer } = status;
-  const guest = guestOf(site, record);
+function noPrimary({ metadata, status: { phase, peer } = {} }: GuestMirror): Explanation | undefined {
   const seize = `kubectl quorate promote ${metadata.name} --unplanned`;
-  const tie = tieProblem(record);
-  if (tie !== undefined) return tie;
   if (phase === "Following" && peer?.phase === "Following")
     return ["NoPrimary", `both sites are standbys, as after a restore. At the site with the newer data: ${seize}`];
   if ((phase === "Following" || phase === "Released") && isErased(peer))
@@ -81,6 +76,15 @@ function roleProblem(site: Site, record: GuestMirror): Explanation | undefined {
       phase,
       `the guest is released, and the peer has no record of it. If this lasts with all hosts there up, make sure that it is stopped there, and run here: ${seize}`,
     ];
+  return undefined;
+}
+
+function roleProblem(site: Site, record: GuestMirror): Explanation | undefined {
+  const { metadata, spec, status = {} } = record;
+  const { phase, peer } = status;
+  const guest = guestOf(site, record);
+  const conflict = tieProblem(record) ?? noPrimary(record);
+  if (conflict !== undefined) return conflict;
   if (phase === undefined && !(MIRROR_ANNOTATION in (guest?.metadata.annotations ?? {})))
     return ["RoleUnknown", "neither its disks nor the peer have reported this site's role yet"];
   const needsClearance = phase === "Active" || (phase === "Promoting" && isErased(peer));
@@ -124,7 +128,7 @@ function changeOfRoles(site: Site, record: GuestMirror): Explanation | undefined
 
 function transferProblem(site: Site, record: GuestMirror): Explanation | undefined {
   const { metadata, spec, status = {} } = record;
-  const { role, refusal, peer, transfer, settings, vmid, nodeNames = [] } = status;
+  const { role, refusal, peer, vmid, nodeNames = [] } = status;
   const link = peerOf(site, record);
   if (link === undefined) return ["PeerMissing", `there is no ClusterPeer "${spec.peerName}"; pair the sites again`];
   if (refusal !== undefined) return ["NotAccepted", refusal];
@@ -148,7 +152,13 @@ function transferProblem(site: Site, record: GuestMirror): Explanation | undefin
         ? `the peer has no record of it; is "${metadata.name}" in accept.guestNames of its ClusterPeer?`
         : "the peer mirrors this guest no more, and may run it; apply its Mirror there again, delete this GuestMirror, or promote it unplanned once it is stopped there",
     ];
-  if (role !== "Primary") return undefined;
+  return role === "Primary" ? sendingProblem(site, record) : undefined;
+}
+
+function sendingProblem(
+  site: Site,
+  { status: { peer, transfer, settings } = {} }: GuestMirror,
+): Explanation | undefined {
   if (peer?.refusal !== undefined) return ["RefusedByPeer", `the peer reports: ${peer.refusal}`];
   if (transfer?.state === "Failed") return [transfer.reason ?? "TransferFailed", transfer.message ?? ""];
   const due = settings && dueAfter(settings, site.wallMs);

@@ -15,7 +15,15 @@ import {
   theCluster,
 } from "../../crds/index.ts";
 import { CONFIG_MAPS, ForbiddenError, InvalidError, type KubeApi, LEASES, type Lease } from "../../lib/kube/index.ts";
-import { apart, type CacheSnapshot, type Controller, type Moment, NOTHING, type Plan } from "../runtime/index.ts";
+import {
+  apart,
+  type CacheSnapshot,
+  type Controller,
+  type Moment,
+  NOTHING,
+  type Plan,
+  type Work,
+} from "../runtime/index.ts";
 import { planSite, setFinalizers } from "./plan.ts";
 import { definitionOrWhy } from "./promoted-definition.ts";
 import { isOpen, namesOf } from "./promotions.ts";
@@ -99,16 +107,7 @@ function planMirrors(
   const open = promotions.filter(isOpen);
   if (peers.length + mirrors.length + guestMirrors.length + open.length === 0) return { work: NOTHING };
   const cluster = clusterOf(snapshot);
-  if (cluster === undefined) {
-    // The Cluster is gone, so mirror nothing, but let the deletion of GuestMirrors finish by removing their finalizers.
-    const deleted = guestMirrors.filter(
-      ({ metadata }) => metadata.deletionTimestamp && metadata.finalizers?.includes(FINALIZER),
-    );
-    const work = deleted.map((record) =>
-      setFinalizers(record, record.metadata.finalizers?.filter((name) => name !== FINALIZER) ?? []),
-    );
-    return { work: apart(...work), requeueAfterMs: IDLE_MS };
-  }
+  if (cluster === undefined) return { work: withoutCluster(guestMirrors), requeueAfterMs: IDLE_MS };
   const needsRoots = peers.length > 0 && now.elapsedMs - (memory?.roots?.atMs ?? -Infinity) >= IDLE_MS;
   const needs = (
     [
@@ -117,7 +116,28 @@ function planMirrors(
       ["roots", needsRoots],
     ] as const
   ).flatMap(([name, isNeeded]) => (isNeeded && facts[name] === undefined ? [name] : []));
-  if (needs.length > 0) return { needs };
+  return needs.length > 0 ? { needs } : planWithFacts(snapshot, cluster, memory, now, facts);
+}
+
+/** Without a Cluster nothing is mirrored, but the deletion of GuestMirrors must still finish. */
+function withoutCluster(guestMirrors: CacheSnapshot["guestMirrors"]): Work {
+  const deleted = guestMirrors.filter(
+    ({ metadata }) => metadata.deletionTimestamp && metadata.finalizers?.includes(FINALIZER),
+  );
+  const work = deleted.map((record) =>
+    setFinalizers(record, record.metadata.finalizers?.filter((name) => name !== FINALIZER) ?? []),
+  );
+  return apart(...work);
+}
+
+function planWithFacts(
+  snapshot: CacheSnapshot,
+  cluster: Cluster,
+  memory: Memory | undefined,
+  now: Moment,
+  facts: Partial<Facts>,
+): Plan<Memory, Facts> {
+  const { guestMirrors, promotions } = snapshot;
   const beats = beatsIn(snapshot.leases);
   const present = { beats, atMs: now.elapsedMs };
   const { before = beats, next = present } = memory ?? {};
@@ -131,7 +151,7 @@ function planMirrors(
   const isDeleted = ({ metadata }: (typeof guestMirrors)[number]) => metadata.deletionTimestamp !== undefined;
   const seen = isEarly ? { ...site, guestMirrors: guestMirrors.filter((record) => !isDeleted(record)) } : site;
   const found = { leases: facts.leases, invalid: facts.invalid ?? new Map(), roots: roots?.pems ?? [] };
-  const isBusy = open.length > 0 || guestMirrors.some((record) => awaitsRest(record) || isDeleted(record));
+  const isBusy = promotions.some(isOpen) || guestMirrors.some((record) => awaitsRest(record) || isDeleted(record));
   return {
     work: planSite(seen, snapshot, found),
     memory: { ...kept, roots },

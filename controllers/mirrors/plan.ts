@@ -1,10 +1,12 @@
 /** Computes the API writes for a namespace's Mirrors, GuestMirrors, ClusterPeers and Promotions. Pure. */
+
 import { isDeepStrictEqual } from "node:util";
 import {
   byAge,
   CLUSTER_PEERS,
   GUEST_MIRRORS,
   GUESTS,
+  type Guest,
   type GuestMirror,
   isCleared,
   MANAGERS,
@@ -19,6 +21,7 @@ import {
 } from "../../crds/index.ts";
 import type { QuorateError } from "../../lib/errors.ts";
 import { type KubeObject, type Lease, patch, type ResourceType, rfc3339, type Write } from "../../lib/kube/index.ts";
+import { withoutUndefined } from "../../lib/without-undefined.ts";
 import { conditionsOf } from "../conditions.ts";
 import {
   apart,
@@ -122,28 +125,12 @@ function planRecord(site: Site, record: GuestMirror, given: Given, first: readon
   const { metadata, status: { peer, peerAlive: _, sent, transfer, nodes, ...was } = {} } = record;
   if (metadata.deletionTimestamp !== undefined) return finalize(site, record);
   const guest = guestOf(site, record);
-  // Whether the Guest needs `MIRROR_ANNOTATION`, which blocks its start unless this site is the primary. A recreated
-  // Guest needs it even before this site's role is known, because the guest may be running at the peer.
-  const isHeld = was.phase !== undefined || guest?.status?.adoptedFrom !== undefined;
-  if (guest !== undefined && isHeld && guest.metadata.annotations?.[MIRROR_ANNOTATION] !== record.spec.id)
-    return annotate(GUESTS, guest, { [MIRROR_ANNOTATION]: record.spec.id });
-  // Ending a mirror leaves annotations that let the Guest start without a GuestMirror. Revoke them when it is mirrored
-  // again, or the loss of the new GuestMirror could let the guest run at both sites.
-  const spent = guest && spendReleases(guest);
-  if (guest !== undefined && was.phase !== undefined && spent !== undefined) return annotate(GUESTS, guest, spent);
+  const gate = guest && gateOf(record, guest);
+  if (gate !== undefined) return gate;
   if (metadata.finalizers?.includes(FINALIZER) !== true)
     return setFinalizers(record, [...(metadata.finalizers ?? []), FINALIZER]);
   const next = nextStatus(site, record, given);
-  const whole = {
-    ...record,
-    status: {
-      ...next,
-      ...(peer && { peer }),
-      ...(sent && { sent }),
-      ...(transfer && { transfer }),
-      ...(nodes && { nodes }),
-    },
-  };
+  const whole = { ...record, status: { ...next, ...withoutUndefined({ peer, sent, transfer, nodes }) } };
   const conditions = conditionsOf(
     findingsOf(site, whole, record),
     was.conditions,
@@ -164,6 +151,18 @@ function planRecord(site: Site, record: GuestMirror, given: Given, first: readon
   const { uid, resourceVersion } = metadata;
   const check = patch(GUEST_MIRRORS, metadata, { metadata: { uid, resourceVersion } }, MANAGERS.mirrors, "status");
   return inOrder(check, ...before, ...write, roleEvent(record, whole));
+}
+
+/** The annotations that the Guest still needs, so that it starts only while this site is the primary. */
+function gateOf({ spec, status: { phase } = {} }: GuestMirror, guest: Guest): Work | undefined {
+  // A recreated Guest is held even before this site's role is known, because the guest may be running at the peer.
+  const isHeld = phase !== undefined || guest.status?.adoptedFrom !== undefined;
+  if (isHeld && guest.metadata.annotations?.[MIRROR_ANNOTATION] !== spec.id)
+    return annotate(GUESTS, guest, { [MIRROR_ANNOTATION]: spec.id });
+  // Ending a mirror leaves annotations that let the Guest start without a GuestMirror. Revoke them when it is mirrored
+  // again, or the loss of the new GuestMirror could let the guest run at both sites.
+  const spent = phase === undefined ? undefined : spendReleases(guest);
+  return spent && annotate(GUESTS, guest, spent);
 }
 
 /**

@@ -5,6 +5,7 @@ import {
   type GuestMirror,
   isCleared,
   MANAGERS,
+  type MirroredDefinition,
   type MirrorPhase,
   PROMOTION_ANNOTATION,
   type PromotedGuest,
@@ -19,7 +20,17 @@ import { type Case, failed, now, PATIENCE_MS, type Progress } from "./progress.t
 import { definitionOrWhy } from "./promoted-definition.ts";
 import { jobWrites } from "./protection.ts";
 import { isFresh } from "./record.ts";
-import { guestOf, hasLostCopy, heldOf, isConnected, mayBeRestored, peerOf, type Site, UNVERIFIED } from "./site.ts";
+import {
+  guestOf,
+  hasLostCopy,
+  heldOf,
+  isConnected,
+  mayBeRestored,
+  type Obstacle,
+  peerOf,
+  type Site,
+  UNVERIFIED,
+} from "./site.ts";
 import { isTie } from "./step.ts";
 import { newGuest, preparation } from "./take-over.ts";
 import { promoteUnplanned } from "./unplanned.ts";
@@ -122,20 +133,11 @@ function wait(asked: Case): Progress {
 }
 
 /** Asks the peer to stop the guest and become the standby. If the Promotion fails, the peer restarts the guest. */
-function request({ site, promotion, record, entry, turn }: Case): Progress {
-  const { phase, peer } = record.status ?? {};
-  const found = phase === "Active" ? undefined : definitionOrWhy(site, record, true);
-  // Recheck that the guest could start at this site until the peer gives it up, which can take hours of mirroring.
-  // An obstacle at the peer counts before the guest's turn, or two such guests would wait for each other.
-  const isDue =
-    (turn.stopsAfter === undefined || peer?.obstacle !== undefined) &&
-    phase === "Following" &&
-    peer?.role === "Primary";
-  const obstacle =
-    found && "reason" in found ? found : isDue ? preflight(site, record, true) : whyNotDemoted(site, record);
+function request(asked: Case): Progress {
+  const { site, promotion, record, entry, turn } = asked;
+  const { peer } = record.status ?? {};
+  const obstacle = whyNotRequested(asked);
   if (obstacle !== undefined) return { entry: failed(entry, obstacle.reason, obstacle.message) };
-  const impasse = isConnected(site, peerOf(site, record)) && isFresh(site, record, {}) && whyNoHandover(record);
-  if (impasse) return { entry: failed(entry, impasse.reason, impasse.message) };
   const promotionRequest = { request: promotion.metadata.uid ?? "", isCatchingUp: turn.stopsAfter !== undefined };
   if (promotionRequest.isCatchingUp && peer?.phase === "Active" && peer.caughtUp === promotionRequest.request)
     return {
@@ -146,6 +148,21 @@ function request({ site, promotion, record, entry, turn }: Case): Progress {
     ? (AT_PEER[peer?.phase ?? "Unknown"] ?? "the peer gives the guest up")
     : "no agent reaches the peer. If that site is off, delete this Promotion and promote unplanned";
   return { entry: now(entry, "Waiting", "WaitsForPeer", message), promotionRequest };
+}
+
+function whyNotRequested({ site, record, turn }: Case): Obstacle | undefined {
+  const { phase, peer } = record.status ?? {};
+  const found = phase === "Active" ? undefined : definitionOrWhy(site, record, true);
+  if (found && "reason" in found) return found;
+  // Recheck that the guest could start at this site until the peer gives it up, which can take hours of mirroring.
+  // An obstacle at the peer counts before the guest's turn, or two such guests would wait for each other.
+  const isDue =
+    (turn.stopsAfter === undefined || peer?.obstacle !== undefined) &&
+    phase === "Following" &&
+    peer?.role === "Primary";
+  const obstacle = isDue ? preflight(site, record, true) : whyNotDemoted(site, record);
+  if (obstacle !== undefined) return obstacle;
+  return isConnected(site, peerOf(site, record)) && isFresh(site, record, {}) ? whyNoHandover(record) : undefined;
 }
 
 const AT_PEER: Partial<Record<MirrorPhase | "Unknown", string>> = {
@@ -173,19 +190,39 @@ function waitForLostCopy(site: Site, record: GuestMirror, holder: string, type: 
   return [held?.reason ?? "DataMissing", `${held?.message}. Repair its storage, or ${remedy}`];
 }
 
-function prepare({ site, promotion, record, entry: was, turn }: Case): Progress {
-  const { phase, epoch, nodeNames: [holder] = [] } = record.status ?? {};
+function prepare(asked: Case): Progress {
+  const { site, promotion, record, entry: was, turn } = asked;
+  const { phase } = record.status ?? {};
   if (phase === "Active")
     return { entry: { ...now(was, "Starting", "Starting", "it is started"), startTime: rfc3339(site.wallMs) } };
   if (phase !== "Promoting") return { entry: failed(was, "PeerIsUp", "the peer has taken the guest meanwhile") };
   if (mayBeRestored(site)) return { entry: now(was, "Preparing", UNVERIFIED.reason, UNVERIFIED.message) };
-  const { type, acceptDataAgeSeconds: acceptedAge } = promotion.spec;
+  const { type } = promotion.spec;
   // A promotion that repeats an erased one gets no data from the peer, whose latest definition may have more volumes.
   const definition = definitionOrWhy(site, record, type === "Planned" && record.status?.promotedDataTime !== undefined);
   if ("reason" in definition)
     return { entry: failed(was, definition.reason, `${definition.message}. Then promote again`) };
   const held = heldOf(record);
   const entry = { ...was, ...(held?.dataTime && { dataTime: held.dataTime }) };
+  const delay = awaitDisks({ ...asked, entry }, definition);
+  if (delay !== undefined) return delay;
+  const guest = guestOf(site, record);
+  if (guest === undefined) return { entry, writes: [create(GUESTS, newGuest(record, definition), MANAGERS.mirrors)] };
+  if (!turn.mayStart)
+    return { entry: now(entry, "Preparing", "WaitsForTurn", "guests of a lower startOrder start first") };
+  return {
+    entry,
+    promotionRequest: { isPrepared: true },
+    writes: preparation(site, record, guest, definition, promotion.metadata.uid ?? ""),
+    jobs: jobWrites(site, record, guest, definition, promotion.metadata.uid ?? ""),
+  };
+}
+
+/** Delays or fails the promotion until a node has made the copy the guest's disks. Undefined once they are ready. */
+function awaitDisks({ site, promotion, record, entry }: Case, definition: MirroredDefinition): Progress | undefined {
+  const { type, acceptDataAgeSeconds: acceptedAge } = promotion.spec;
+  const { epoch, nodeNames: [holder] = [] } = record.status ?? {};
+  const held = heldOf(record);
   const askedMs = Date.parse(promotion.metadata.creationTimestamp ?? "");
   if (holder !== undefined && (site.isLost(holder) || hasLostCopy(held)))
     return {
@@ -207,16 +244,7 @@ function prepare({ site, promotion, record, entry: was, turn }: Case): Progress 
         `${held.name} has no copy of volumes ${listed(lacking)}; promote it at the peer, or unplanned`,
       ),
     };
-  const guest = guestOf(site, record);
-  if (guest === undefined) return { entry, writes: [create(GUESTS, newGuest(record, definition), MANAGERS.mirrors)] };
-  if (!turn.mayStart)
-    return { entry: now(entry, "Preparing", "WaitsForTurn", "guests of a lower startOrder start first") };
-  return {
-    entry,
-    promotionRequest: { isPrepared: true },
-    writes: preparation(site, record, guest, definition, promotion.metadata.uid ?? ""),
-    jobs: jobWrites(site, record, guest, definition, promotion.metadata.uid ?? ""),
-  };
+  return undefined;
 }
 
 function start({ site, record, entry }: Case): Progress {

@@ -109,35 +109,17 @@ function withoutLeftovers(record: GuestMirror, guest: Guest, spec: GuestSpec): G
 }
 
 /** A status patch that assigns the mirror's standby copy to the Guest, as if it had last run on the copy's node. */
-function withDisks(
-  site: Site,
-  record: GuestMirror,
-  { metadata, status = {} }: Guest,
-  { hardware, spec }: MirroredDefinition,
-): object {
-  const { name: node, volumeNames = [], run: heldRun = 0 } = heldOf(record) ?? { name: "" };
+function withDisks(site: Site, record: GuestMirror, guest: Guest, { hardware, spec }: MirroredDefinition): object {
+  const { metadata, status = {} } = guest;
+  const { name: node, volumeNames = [] } = heldOf(record) ?? { name: "" };
   const disks = mirroredDisks(site, record);
-  // The promoted copy must rank as the newest. Old disks can have a higher run number, if the copy's host missed those
-  // runs and an etcd restore erased them.
-  const highest = record.status?.promotedDataTime === undefined ? 0 : (disks[0]?.run ?? 0);
-  const run = highest > Math.max(heldRun, status.run?.number ?? 0) ? highest + 1 : heldRun;
-  const { vmid, volumes = [], guestUid } = record.status ?? {};
+  const run = promotedRun(record, status.run?.number ?? 0, disks);
+  const { vmid, volumes = [] } = record.status ?? {};
   const here = volumes.filter(({ name }) => volumeNames.includes(name));
   const others = (status.volumes ?? [])
     .filter(({ name }) => !volumeNames.includes(name))
     .map((volume) => asAfterPromotion(volume, spec, disks));
-  // Collect the Guest UIDs with which the standby's disks are labelled. The promoted Guest may use disks of an earlier
-  // Guest object, such as one erased by an etcd restore, only if its `status.adoptedFrom` lists that UID.
-  const onDisks = site.inventories.flatMap((inventory) =>
-    inventory.metadata.name !== node
-      ? []
-      : (inventory.status?.disks ?? []).flatMap((disk) =>
-          disk.vmid === vmid && volumeNames.includes(disk.volume) ? disk.uid : [],
-        ),
-  );
-  const needed = new Set([record.spec.id, guestUid, ...onDisks, ...disks.map(({ uid }) => uid)]);
-  const uids = new Set([...(status.adoptedFrom ?? []).slice(0, MAX_UIDS - needed.size), ...needed]);
-  const adoptedFrom = [...uids].filter((uid) => uid !== undefined && uid !== metadata.uid).slice(0, MAX_UIDS);
+  const adoptedFrom = formerUids(site, record, guest, disks);
   // Do not rebind a guest under HA: the CRM itself moves it to the node with its data.
   const isBound = status.nodeName !== undefined && site.resources.has(metadata.name);
   const keepsPlace = status.lastNodeName !== undefined && hasRunSince(record, status.run?.number ?? 0, disks);
@@ -146,10 +128,29 @@ function withDisks(
     vmid,
     volumes: [...here, ...others],
     ...(adoptedFrom.length > 0 && { adoptedFrom }),
-    ...(run > (status.run?.number ?? 0) && newRun({ status }, run)),
+    ...(run !== undefined && newRun({ status }, run)),
     ...(hardware !== undefined &&
       hardware.revision >= (status.hardware?.revision ?? 0) && { hardware: { generationId: null, ...hardware } }),
   };
+}
+
+/** The run number with which the promoted copy ranks as the newest. Undefined if the Guest's `lastRun` suffices. */
+function promotedRun(record: GuestMirror, lastRun: number, disks: readonly MirroredDisk[]): number | undefined {
+  const heldRun = heldOf(record)?.run ?? 0;
+  // Old disks can have a higher number, if neither the copy's host nor the Guest knows of those runs.
+  const highest = record.status?.promotedDataTime === undefined ? 0 : (disks[0]?.run ?? 0);
+  const run = highest > Math.max(heldRun, lastRun) ? highest + 1 : heldRun;
+  return run > lastRun ? run : undefined;
+}
+
+/** The uids on the standby's disks. The Guest may use those of an earlier Guest only if `status.adoptedFrom` lists it. */
+function formerUids(site: Site, record: GuestMirror, { metadata, status }: Guest, disks: readonly MirroredDisk[]) {
+  const [{ vmid, guestUid } = {}, held] = [record.status, heldOf(record)];
+  const onNode = site.inventories.find((inventory) => inventory.metadata.name === held?.name)?.status?.disks ?? [];
+  const promoted = onNode.filter((disk) => disk.vmid === vmid && held?.volumeNames?.includes(disk.volume));
+  const needed = new Set([record.spec.id, guestUid, ...[...promoted, ...disks].map(({ uid }) => uid)]);
+  const uids = new Set([...(status?.adoptedFrom ?? []).slice(0, MAX_UIDS - needed.size), ...needed]);
+  return [...uids].filter((uid) => uid !== undefined && uid !== metadata.uid).slice(0, MAX_UIDS);
 }
 
 /** The copy of a volume that the peer has removed is set aside, so the volume starts empty if it is added again. */

@@ -11,8 +11,8 @@ const ANSWER_MS = 20_000;
 
 export function promoteUnplanned(asked: Case): Progress {
   const { site, promotion, record, entry } = asked;
-  const { metadata, spec, status } = promotion;
-  const { role, epoch = 0, peer } = record.status ?? {};
+  const { metadata, status } = promotion;
+  const { role, epoch = 0 } = record.status ?? {};
   const waitedMs = site.wallMs - Date.parse(status?.startTime ?? "");
   if (waitedMs > PATIENCE_MS)
     return {
@@ -26,25 +26,38 @@ export function promoteUnplanned(asked: Case): Progress {
     return { entry: failed(entry, "PeerIsUp", "the peer was promoted meanwhile; promote as planned") };
   const isPeerUp = entry.reason === PEER_ANSWERS;
   const promotionRequest = { unplanned: metadata.uid ?? "", isPeerUp };
-  const hasAnswered = isAnswered(site, record, promotionRequest);
-  if (hasAnswered && role === "Standby" && peer?.role !== "Standby" && peer?.running === true) {
+  const byPeer = heedPeer(asked, promotionRequest, waitedMs);
+  if (byPeer !== undefined) return byPeer;
+  if (mayBeRestored(site))
+    return { entry: isPeerUp ? entry : now(entry, "Waiting", UNVERIFIED.reason, UNVERIFIED.message), promotionRequest };
+  if (role === "Primary") return { entry, promotionRequest: { ...promotionRequest, isUnplannedApproved: true } };
+  return approveCopy(asked, promotionRequest);
+}
+
+/** Delays or fails the promotion while the peer runs the guest, or may. */
+function heedPeer(asked: Case, promotionRequest: PromotionRequest, waitedMs: number): Progress | undefined {
+  const { site, record, entry } = asked;
+  const { role, peer } = record.status ?? {};
+  if (!isAnswered(site, record, promotionRequest)) {
+    const doubt = promotionRequest.isPeerUp ? undefined : unconfirmed(asked, promotionRequest, waitedMs);
+    return doubt && { entry: doubt, promotionRequest };
+  }
+  if (role === "Standby" && peer?.role !== "Standby" && peer?.running === true) {
     const remedy = peer.role
       ? "promote as planned, which loses nothing"
       : "its mirror has ended there, so stop it first";
     return { entry: failed(entry, "PeerIsUp", `the peer answers, and runs the guest; ${remedy}`) };
   }
+  if (peer?.role === undefined || promotionRequest.isPeerUp) return undefined;
   // Record in the Promotion's status that the peer is reachable. Promoting raises the mirror's epoch, which invalidates
   // the peer's earlier reply, so the peer would otherwise be mistaken for down.
-  if (hasAnswered && peer?.role !== undefined && !isPeerUp)
-    return {
-      entry: now(entry, "Waiting", PEER_ANSWERS, "the peer answers, so the guest starts only when it has given way"),
-      promotionRequest,
-    };
-  const doubt = hasAnswered || isPeerUp ? undefined : unconfirmed(asked, promotionRequest, waitedMs);
-  if (doubt !== undefined) return { entry: doubt, promotionRequest };
-  if (mayBeRestored(site))
-    return { entry: isPeerUp ? entry : now(entry, "Waiting", UNVERIFIED.reason, UNVERIFIED.message), promotionRequest };
-  if (role === "Primary") return { entry, promotionRequest: { ...promotionRequest, isUnplannedApproved: true } };
+  const message = "the peer answers, so the guest starts only when it has given way";
+  return { entry: now(entry, "Waiting", PEER_ANSWERS, message), promotionRequest };
+}
+
+/** Approves the promotion once the newest copy is online, complete and recent enough. */
+function approveCopy({ site, promotion, record, entry }: Case, promotionRequest: PromotionRequest): Progress {
+  const [{ metadata, spec }, { epoch = 0 } = {}] = [promotion, record.status];
   const { name = "", dataTime } = heldOf(record) ?? {};
   if (record.status?.phase === "Following" && isConverting(heldOf(record)) && site.alive.includes(name))
     return {
@@ -62,7 +75,7 @@ export function promoteUnplanned(asked: Case): Progress {
   if ("reason" in definition) return { entry: failed(entry, definition.reason, definition.message) };
   if (dataTime === undefined || !site.alive.includes(name))
     return {
-      entry: isPeerUp ? entry : now(entry, "Waiting", "NoCopy", "no node with a copy of it is online"),
+      entry: promotionRequest.isPeerUp ? entry : now(entry, "Waiting", "NoCopy", "no node with a copy of it is online"),
       promotionRequest,
     };
   // `acceptDataAgeSeconds` applies to the standby copy's age when the user created the Promotion.

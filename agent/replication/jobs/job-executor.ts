@@ -105,8 +105,7 @@ export class JobExecutor {
   }
 
   async run(job: ReplicationJob, guest: Guest, signal: AbortSignal, mode: RunMode): Promise<void> {
-    const { clock, log, namespace } = this.#options;
-    const { name, uid } = job.metadata;
+    const { clock } = this.#options;
     const startedMs = clock.wallMs();
     const isAwaited = mode.isFinalSync || this.#firstCopies.isDue(job);
     const { volumes, notes } = this.#firstCopies.begins(this.senderOf(job, guest), mode.isFinalSync);
@@ -151,26 +150,31 @@ export class JobExecutor {
       if (result.outcome === "Succeeded")
         this.#intervals.succeeded(job, result.bytes === 0 ? request.volumes : undefined);
     } catch (error) {
-      const { reason, class: errorClass, message } = classify(error);
-      const line = `${new Date(clock.wallMs()).toISOString()} failed: ${reason}: ${message}`;
-      result = { outcome: "Failed", reason, class: errorClass, message, log: [line] };
+      result = failureOf(error, clock.wallMs());
     }
     await display.end();
-    const run = { job: name, namespace, run: result.log };
-    countRun(namespace, name, result);
-    if (result.outcome === "Succeeded" && written === undefined) return;
+    countRun(this.#options.namespace, job.metadata.name, result);
+    const status = result.outcome === "Succeeded" ? written : base;
+    if (status === undefined) return;
+    const ended = this.#end(job, startedMs, result, status);
+    const outcome = withLog(ended, [...result.log, ...notes]);
+    if (!isDeepStrictEqual(outcome, written)) await this.write(job, outcome);
+  }
+
+  /** Remembers and logs the end of a run that the job's status is to show. @returns `status` with any failure */
+  #end(job: ReplicationJob, startedMs: number, result: ReplicationResult, status: AgentJobStatus): AgentJobStatus {
+    const { clock, log, namespace } = this.#options;
+    const { name, uid } = job.metadata;
     const unwritten = (this.#ended.get(uid)?.unwritten ?? 0) + 1;
     this.#ended.set(uid, { startTime: rfc3339(startedMs), endedMs: clock.elapsedMs(), unwritten });
-    let outcome = written ?? base;
+    const run = { job: name, namespace, run: result.log };
     if (result.outcome === "Succeeded") {
       log.info({ ...run, bytes: result.bytes, snapshot: result.snapshot }, "replicated");
-    } else {
-      this.#intervals.failed(job);
-      log.warn({ ...run, reason: result.reason }, result.message);
-      outcome = failed(job, base, { startedMs, finishedMs: clock.wallMs() }, result);
+      return status;
     }
-    outcome = withLog(outcome, [...result.log, ...notes]);
-    if (!isDeepStrictEqual(outcome, written)) await this.write(job, outcome);
+    this.#intervals.failed(job);
+    log.warn({ ...run, reason: result.reason }, result.message);
+    return failed(job, status, { startedMs, finishedMs: clock.wallMs() }, result);
   }
 
   #requestOf(
@@ -270,6 +274,12 @@ export class JobExecutor {
   senderOf(job: ReplicationJob, guest: Guest): Sender {
     return { job, guest, volumes: this.#volumesHere(guest) };
   }
+}
+
+function failureOf(error: unknown, wallMs: number): ReplicationResult {
+  const { reason, class: errorClass, message } = classify(error);
+  const line = `${new Date(wallMs).toISOString()} failed: ${reason}: ${message}`;
+  return { outcome: "Failed", reason, class: errorClass, message, log: [line] };
 }
 
 function countRun(namespace: string, name: string, result: ReplicationResult): void {

@@ -87,19 +87,29 @@ export class JobRunner {
     this.#intervals.keep(this.#options.jobs());
     this.#firstCopies.tick(this.#withPendingVolumes(), signal);
     for (const job of this.#options.jobs()) {
-      const { name } = job.metadata;
-      const isRunning = this.#tasks.isRunning(name);
-      if (job.metadata.deletionTimestamp !== undefined) {
-        void this.#tasks.cancel(name);
-        const removal = !isRunning && this.#hasUniqueId(job) ? this.#removals.due(job) : undefined;
-        if (removal !== undefined) this.#tasks.start(name, "", removal);
-        continue;
-      }
-      if (isRunning) continue;
-      if (describesOtherTarget(job) && this.#isOurs(job)) this.#tasks.start(name, "", () => this.#correct(job));
+      const { name, deletionTimestamp } = job.metadata;
+      if (deletionTimestamp !== undefined) this.#wrapUp(job);
+      else if (this.#tasks.isRunning(name)) continue;
+      else if (describesOtherTarget(job) && this.#isOurs(job)) this.#tasks.start(name, "", () => this.#correct(job));
       else if (this.#isDue(job) && !this.#options.isHeld?.(job.spec.guestName)) due.push(job);
     }
-    const { locks, slots, namespace } = this.#options;
+    const waiting = this.#startInOrder(due, signal);
+    queued.set({ namespace: this.#options.namespace }, waiting);
+    this.#waiting = waiting === 0 ? undefined : { signal, at };
+  }
+
+  /** Cancels a deleted job's run. Once that has ended, removes its copies. */
+  #wrapUp(job: ReplicationJob): void {
+    const { name } = job.metadata;
+    const isRunning = this.#tasks.isRunning(name);
+    void this.#tasks.cancel(name);
+    const removal = !isRunning && this.#hasUniqueId(job) ? this.#removals.due(job) : undefined;
+    if (removal !== undefined) this.#tasks.start(name, "", removal);
+  }
+
+  /** @returns how many of the jobs wait for a transfer slot */
+  #startInOrder(due: ReplicationJob[], signal: AbortSignal): number {
+    const { locks, slots } = this.#options;
     let waiting = 0;
     // Manually requested runs come first, because a user is waiting.
     const dueSince = (job: ReplicationJob) => (isAskedFor(job) ? 0 : this.#intervals.dueSince(job));
@@ -111,8 +121,7 @@ export class JobRunner {
       if (guest && lock) void this.#start(job, guest, lock, kind);
       if (!isFree) waiting += 1;
     }
-    queued.set({ namespace }, waiting);
-    this.#waiting = waiting === 0 ? undefined : { signal, at };
+    return waiting;
   }
 
   /** Starts the jobs that `maxParallelRuns` held back as soon as a transfer ends, rather than at the next `tick`. */

@@ -125,9 +125,7 @@ export class Removals {
     };
     try {
       const targets = [...new Set([targetOf(job), ...(job.status?.copies ?? []).map((copy) => copy.nodeName)])];
-      // Fail on an unreachable node now: waiting for it under the guest's lock would block the guest's other jobs.
-      for (const target of targets.filter((each) => each !== node && nodes().includes(each)))
-        await (await parts(target, guest)).target.describe(volumes(guest));
+      await this.#requireReachable(targets, guest);
       if (!(await isRemovalConfirmed(job))) throw new QuorateError("Aborted", "the removal was cancelled");
       lock = await acquire("Removal");
       const now = this.#options.guest(job.spec.guestName);
@@ -163,6 +161,13 @@ export class Removals {
       lock?.release();
     }
   }
+
+  /** Fails early, because waiting for an unreachable node under the guest's lock would block its other jobs. */
+  async #requireReachable(targets: readonly string[], guest: Guest): Promise<void> {
+    const { node, nodes, parts, volumes } = this.#options;
+    for (const target of targets.filter((each) => each !== node && nodes().includes(each)))
+      await (await parts(target, guest)).target.describe(volumes(guest));
+  }
 }
 
 type Client = Pick<ReplicationTarget, "describe" | "remove" | "setAside">;
@@ -192,7 +197,7 @@ export interface RemovalParts {
  * @throws QuorateError if a node that may have a copy is unreachable, or a copy has data that this node lacks
  */
 export async function removeCopies(parts: RemovalParts): Promise<string[]> {
-  const { job, source, targets, nodes, volumes } = parts;
+  const { source, targets, nodes, volumes } = parts;
   const others = targets.filter((node) => node !== source);
   const clients = new Map<string, Client>();
   for (const node of others.filter((each) => nodes.includes(each))) clients.set(node, await parts.client(node));
@@ -219,20 +224,26 @@ export async function removeCopies(parts: RemovalParts): Promise<string[]> {
   if (written !== undefined)
     throw new QuorateError("Diverged", `no copy is removed: ${written.name} on ${written.node} was written to`);
   const left: string[] = [];
-  for (const [node, client] of clients)
-    for (const volume of volumes) {
-      try {
-        await setStraysAside(parts, client, volume, node);
-        await client.remove(job, volume);
-      } catch (error) {
-        const { reason, message } = classify(error);
-        if (reason !== "NotOurs" && reason !== "OtherGuest") throw error;
-        left.push(message);
-      }
-    }
+  for (const [node, client] of clients) left.push(...(await removeFrom(parts, client, node)));
   for (const volume of volumes) await forgetHere(parts, volume);
   const gone = others.filter((node) => !nodes.includes(node));
   return [...left, ...gone.map((node) => `${node} is no node of the cluster any more`)];
+}
+
+/** @returns why the node keeps some volumes */
+async function removeFrom(parts: RemovalParts, client: Client, node: string): Promise<string[]> {
+  const left: string[] = [];
+  for (const volume of parts.volumes) {
+    try {
+      await setStraysAside(parts, client, volume, node);
+      await client.remove(parts.job, volume);
+    } catch (error) {
+      const { reason, message } = classify(error);
+      if (reason !== "NotOurs" && reason !== "OtherGuest") throw error;
+      left.push(message);
+    }
+  }
+  return left;
 }
 
 /**

@@ -173,34 +173,45 @@ export class VolumeRun {
     if (resumeToken !== undefined) this.#log(`resuming ${step.to.name}`);
     else if (target.partial !== undefined)
       this.#log(`the partial stream on ${request.target} is obsolete, and is discarded`);
-    const afterBase = target.versions.slice(target.versions.findIndex(({ id }) => id === step.from?.id) + 1);
-    const foreign = afterBase.filter(({ job }) => job === undefined);
-    const removes = foreign.length > 0 && request.settings?.emptySnapshotsOfOthers === "Remove";
-    if (foreign.length > 0)
-      this.#log(
-        `somebody else made ${namesOf(foreign)} on ${request.target}${removes ? "; what is empty is removed" : ""}`,
-      );
+    const first = this.#pastForeignSnapshots(step);
     try {
-      return await stream(removes ? { ...step, removesEmpty: true } : step);
+      return await stream(first);
     } catch (error) {
-      const { reason, message } = classify(error);
+      const { reason } = classify(error);
       if (reason === "NoCommonBase" && request.settings?.setAsideOnNodeName === request.target) await this.#setAside();
-      if (
-        plan.kind === "incremental" &&
-        (hasKeptNothing || mayCreateRecoveryPoint(plan, target)) &&
-        HAS_MORE.includes(reason)
-      )
-        await this.#rollBackWithRecoveryPoint(plan.base);
-      else if (resumeToken === undefined || !NOT_RESUMED.includes(reason)) throw error;
-      // If the resumed stream advanced before failing, keep the partial receive for the next replication run to resume.
-      else if (!(await this.#isStuckAt(resumeToken))) throw error;
-      else if (plan.resumes) {
-        // Resuming this snapshot's interrupted transfer makes no progress. Skip it: newer snapshots may be readable.
-        this.#log(`${step.to.name} cannot be resumed, and is left out: ${message}`);
-        return "Skipped";
-      } else this.#log(`it cannot be resumed, and starts from the beginning: ${message}`);
+      const mayKeep = plan.kind === "incremental" && (hasKeptNothing || mayCreateRecoveryPoint(plan, target));
+      if (mayKeep && HAS_MORE.includes(reason)) await this.#rollBackWithRecoveryPoint(plan.base);
+      else if ((await this.#afterFailedResume(step, error)) === "Skipped") return "Skipped";
       return stream(fromScratch);
     }
+  }
+
+  /** Logs the snapshots that others took of the copy after the base, and has empty ones removed if the job says so. */
+  #pastForeignSnapshots(step: SendStep): SendStep {
+    const { request } = this.#context;
+    const { versions } = this.#planned.target;
+    const afterBase = versions.slice(versions.findIndex(({ id }) => id === step.from?.id) + 1);
+    const foreign = afterBase.filter(({ job }) => job === undefined);
+    if (foreign.length === 0) return step;
+    const removes = request.settings?.emptySnapshotsOfOthers === "Remove";
+    this.#log(
+      `somebody else made ${namesOf(foreign)} on ${request.target}${removes ? "; what is empty is removed" : ""}`,
+    );
+    return removes ? { ...step, removesEmpty: true } : step;
+  }
+
+  /** Rethrows `error`, unless the stream was resumed and made no progress. One that advanced is resumed by the next run. */
+  async #afterFailedResume({ resumeToken, to }: SendStep, error: unknown): Promise<"Skipped" | "Restarted"> {
+    const { reason, message } = classify(error);
+    if (resumeToken === undefined || !NOT_RESUMED.includes(reason) || !(await this.#isStuckAt(resumeToken)))
+      throw error;
+    // If the snapshot is sent only to resume it, skip it: newer snapshots may be readable.
+    if (this.plan.resumes) {
+      this.#log(`${to.name} cannot be resumed, and is left out: ${message}`);
+      return "Skipped";
+    }
+    this.#log(`it cannot be resumed, and starts from the beginning: ${message}`);
+    return "Restarted";
   }
 
   /** Turns a copy that refused the incremental stream into a recovery point, and throws. A retry sends everything. */

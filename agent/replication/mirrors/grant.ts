@@ -58,8 +58,14 @@ export function grantOf(
     throw notReady(`does not receive it on node "${node}" at present; see its GuestMirror there`);
   if (peerStatus?.role !== "Primary" || peerStatus.epoch !== epoch || own !== epoch)
     throw notReady(`has not learned yet that the sender is the primary of epoch ${epoch}`);
+  return { peer, mirror, vmid, volumes, quotaBytes: quotaOf(mirror, room, mirrors) };
+}
+
+function quotaOf(mirror: GuestMirror, room: string | undefined, mirrors: readonly GuestMirror[]): number | undefined {
+  if (room === undefined) return undefined;
   const used = mirrors
-    .filter((other) => other !== mirror && other.spec.peerName === sender.peer && other.status?.role === "Standby")
+    .filter((other) => other !== mirror && other.spec.peerName === mirror.spec.peerName)
+    .filter(({ status }) => status?.role === "Standby")
     .reduce((sum, { status }) => sum + Math.max(0, ...(status?.nodes ?? []).map(({ bytes = 0 }) => bytes)), 0);
-  return { peer, mirror, vmid, volumes, quotaBytes: room === undefined ? undefined : bytesOf(room) - used };
+  return bytesOf(room) - used;
 }

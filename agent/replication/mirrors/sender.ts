@@ -92,7 +92,6 @@ export class Sender {
 
   /** Starts the mirror runs that are due, and cancels obsolete ones, as after a change of epoch or receiving node. */
   reconcile(): void {
-    const { locks, slots } = this.#parts;
     const ours = this.#parts.mirrors().flatMap((mirror) => {
       const guest = this.#parts.guestOf(mirror);
       return guest !== undefined && this.#isSource(mirror, guest) ? { mirror, guest, name: mirror.metadata.name } : [];
@@ -102,41 +101,32 @@ export class Sender {
     for (const name of this.#done.keys()) if (!current.has(name)) this.#done.delete(name);
     for (const name of this.#last.keys()) if (!current.has(name)) this.#last.delete(name);
     const since = ({ mirror }: (typeof ours)[number]) => Date.parse(mirror.status?.sent?.dataTime ?? "") || Infinity;
-    for (const { mirror, guest, name } of ours.sort((a, b) => since(a) - since(b) || 0)) {
-      const why = this.#why(mirror);
-      const { phase, sent, peer } = mirror.status ?? {};
-      // The last mirror run before a planned promotion or a host shutdown ignores the limit on parallel transfers.
-      const isUrgent = phase === "Sending" || (this.#parts.shutdown.requested && this.awaitsFinalSync(name));
-      const kind = isUrgent ? "Final" : sent === undefined ? "Full" : "Incremental";
-      const target = `ClusterPeer/${mirror.spec.peerName}`;
-      const peerState = [
-        peer?.role,
-        peer?.phase,
-        peer?.epoch,
-        peer?.nodeName,
-        peer?.refusal,
-        this.#options.news(mirror),
-      ];
-      const fingerprint = JSON.stringify([
-        runKeyOf(mirror),
-        why,
-        mirror.status?.settings,
-        peerState,
-        this.#done.get(name)?.beganMs,
-      ]);
-      if (why === undefined || !slots.isFree(kind, target) || !this.#tasks.isDue(name, fingerprint)) continue;
-      if (!this.#last.has(name) && this.#parts.isHeld(name)) continue;
-      if (kind === "Full" && locks.isHeld(name, "MigrationMemory")) continue;
-      const lock = locks.tryAcquire(name, { operation: "Mirror" });
-      if (lock === undefined) continue;
-      const slot = slots.tryTake(kind, target);
-      this.#begunWith.set(name, mirror);
-      this.#tasks.start(name, fingerprint, (signal, failures) =>
-        this.#run(mirror, guest, why, { signal: AbortSignal.any([signal, lock.signal]), failures })
-          .finally(lock.release)
-          .finally(slot?.release),
-      );
-    }
+    for (const { mirror, guest } of ours.sort((a, b) => since(a) - since(b) || 0)) this.#startIfDue(mirror, guest);
+  }
+
+  #startIfDue(mirror: GuestMirror, guest: Guest): void {
+    const { locks, slots } = this.#parts;
+    const [{ name }, why] = [mirror.metadata, this.#why(mirror)];
+    if (why === undefined) return;
+    const { phase, sent, peer, settings } = mirror.status ?? {};
+    // The last mirror run before a planned promotion or a host shutdown ignores the limit on parallel transfers.
+    const isUrgent = phase === "Sending" || (this.#parts.shutdown.requested && this.awaitsFinalSync(name));
+    const kind = isUrgent ? "Final" : sent === undefined ? "Full" : "Incremental";
+    const target = `ClusterPeer/${mirror.spec.peerName}`;
+    const peerState = [peer?.role, peer?.phase, peer?.epoch, peer?.nodeName, peer?.refusal, this.#options.news(mirror)];
+    const fingerprint = JSON.stringify([runKeyOf(mirror), why, settings, peerState, this.#done.get(name)?.beganMs]);
+    if (!slots.isFree(kind, target) || !this.#tasks.isDue(name, fingerprint)) return;
+    if (!this.#last.has(name) && this.#parts.isHeld(name)) return;
+    if (kind === "Full" && locks.isHeld(name, "MigrationMemory")) return;
+    const lock = locks.tryAcquire(name, { operation: "Mirror" });
+    if (lock === undefined) return;
+    const slot = slots.tryTake(kind, target);
+    this.#begunWith.set(name, mirror);
+    this.#tasks.start(name, fingerprint, (signal, failures) =>
+      this.#run(mirror, guest, why, { signal: AbortSignal.any([signal, lock.signal]), failures })
+        .finally(lock.release)
+        .finally(slot?.release),
+    );
   }
 
   /** Requests an unscheduled mirror run after the guest was stopped or restored. */
@@ -166,27 +156,36 @@ export class Sender {
     return isHere && sends && metadata.deletionTimestamp === undefined;
   }
 
-  #why({ metadata, status = {} }: GuestMirror): RunTrigger | undefined {
-    const { clock } = this.#parts;
-    const { phase, epoch = 0, handover, settings, nextSyncTime, mirrorName } = status;
-    const known = this.#done.get(metadata.name);
-    const done = known?.uid === metadata.uid ? known : undefined;
-    // The status can lose the run. The schedule advances only once the status has a run again.
-    const recent = done && clock.elapsedMs() - done.recordedMs < CACHE_LAG_MS ? done : undefined;
-    const sent = recent?.sent ?? status.sent;
+  #why(mirror: GuestMirror): RunTrigger | undefined {
+    const { phase, epoch = 0, handover, settings, mirrorName } = mirror.status ?? {};
+    const sent = this.#completed(mirror, CACHE_LAG_MS)?.sent ?? mirror.status?.sent;
     if (phase === "Sending") return handover !== undefined && sent?.handover !== handover ? "Handover" : undefined;
     if (phase !== "Active" || settings === undefined || mirrorName === undefined) return undefined;
     if (settings.runNow !== undefined && settings.runNow !== sent?.runNow) return "Asked";
     if (settings.suspend) return undefined;
     if (sent?.epoch !== epoch) return "Schedule";
-    if (this.#last.has(metadata.name)) return "Asked";
-    if (settings.intervalSeconds !== undefined)
-      return clock.elapsedMs() - (done?.beganMs ?? -Infinity) >= settings.intervalSeconds * 1000
-        ? "Interval"
-        : undefined;
+    return this.#last.has(mirror.metadata.name) ? "Asked" : this.#dueByTime(mirror, sent);
+  }
+
+  #dueByTime(mirror: GuestMirror, sent: MirrorRun): RunTrigger | undefined {
+    const { clock } = this.#parts;
+    const { settings, nextSyncTime } = mirror.status ?? {};
+    if (settings?.intervalSeconds !== undefined) {
+      const { beganMs = -Infinity } = this.#completed(mirror) ?? {};
+      return clock.elapsedMs() - beganMs >= settings.intervalSeconds * 1000 ? "Interval" : undefined;
+    }
     const nextMs = Date.parse(nextSyncTime ?? "");
+    // The schedule advances only once the status has a run, so the memory of one that the status has lost expires.
+    const recent = this.#completed(mirror, CACHE_LAG_MS);
     const isUsed = recent?.nextSyncTime === nextSyncTime || pastMs(clock.wallMs(), sent.dataTime) >= nextMs;
     return nextMs <= clock.wallMs() && !isUsed ? "Schedule" : undefined;
+  }
+
+  /** This agent's last run of the mirror, if that was recorded less than `withinMs` ago. */
+  #completed({ metadata }: GuestMirror, withinMs = Infinity): CompletedRun | undefined {
+    const done = this.#done.get(metadata.name);
+    const isRecent = done !== undefined && this.#parts.clock.elapsedMs() - done.recordedMs < withinMs;
+    return isRecent && done.uid === metadata.uid ? done : undefined;
   }
 
   async #run(

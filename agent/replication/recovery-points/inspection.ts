@@ -7,7 +7,7 @@ import type { DriverWithRecoveryPoints } from "./point.ts";
 /** A user's request to inspect a copy expires after this long, so that it cannot recreate a deleted recovery point. */
 const VALID_MS = 300_000;
 
-interface Inspection {
+export interface Inspection {
   readonly vmid: number;
   /** When the user asked to inspect the copy, in Unix ms rounded down to a second. Used in recovery point names. */
   readonly keptAt: number;

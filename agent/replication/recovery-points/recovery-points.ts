@@ -8,6 +8,7 @@ import {
   type RecoveryPoint,
   type RecoveryPointLimits,
   unfilledVolumes,
+  type Written,
 } from "../../../crds/index.ts";
 import { classify, QuorateError } from "../../../lib/errors.ts";
 import { type EventInput, type EventRecorder, execute, remove, type WatchCache } from "../../../lib/kube/index.ts";
@@ -18,7 +19,7 @@ import { PATHS, Recheck, watchOf, writeStatus } from "../../runtime/index.ts";
 import type { VolumeState } from "../../storage/drivers/index.ts";
 import { compare } from "./compare.ts";
 import { type Excess, endByAge, inExcess, NOTICE_MS } from "./expiry.ts";
-import { inspections, showCopies } from "./inspection.ts";
+import { type Inspection, inspections, showCopies } from "./inspection.ts";
 import { measure } from "./metrics.ts";
 import {
   type DriverWithRecoveryPoints,
@@ -86,7 +87,7 @@ export class RecoveryPoints {
    * quorum, but reads the storages only after a change, and every ten minutes.
    */
   async reconcile(signal: AbortSignal): Promise<void> {
-    const { caches, storages, clock, log, rescanTriggers, node } = this.#options;
+    const { caches, storages, clock, rescanTriggers, node } = this.#options;
     this.#watched.start().catch(() => undefined);
     const [spec, self] = [caches.cluster()?.spec, caches.self()];
     if (spec === undefined || self === undefined || !caches.isAdopted() || !this.#watched.synced) return;
@@ -110,14 +111,17 @@ export class RecoveryPoints {
       try {
         const storage = storages.of(name);
         if (storage?.recoveryPoints === undefined || (isIdle && this.#options.hasNoRecoveryPoints(name))) continue;
-        for (const inspection of asked) await showCopies(storage as DriverWithRecoveryPoints, inspection);
-        await this.#reconcileStorage(storage as DriverWithRecoveryPoints, self, spec.recoveryPoints, signal);
+        await this.#reconcileStorage(storage as DriverWithRecoveryPoints, asked, self, spec.recoveryPoints, signal);
       } catch (error) {
-        const { reason, message } = classify(error);
-        log.warn({ storage: name, reason }, `RecoveryPoints are not up to date: ${message}`);
-        if (reason !== "StorageMissing") this.#retryAt = clock.elapsedMs() + AFTER_FAILURE_MS;
+        this.#failed(name, error);
       }
     }
+  }
+
+  #failed(storage: string, error: unknown): void {
+    const { reason, message } = classify(error);
+    this.#options.log.warn({ storage, reason }, `RecoveryPoints are not up to date: ${message}`);
+    if (reason !== "StorageMissing") this.#retryAt = this.#options.clock.elapsedMs() + AFTER_FAILURE_MS;
   }
 
   close(): Promise<void> {
@@ -126,11 +130,13 @@ export class RecoveryPoints {
 
   async #reconcileStorage(
     storage: DriverWithRecoveryPoints,
+    asked: readonly Inspection[],
     self: ClusterNode,
     limits: RecoveryPointLimits,
     signal: AbortSignal,
   ): Promise<void> {
     const { clock, namespace } = this.#options;
+    for (const inspection of asked) await showCopies(storage, inspection);
     const points = await this.#pointsIn(storage, self, limits);
     const weighed = points.map((point) => ({ ...point.stored, isExempt: exemption(point) !== undefined }));
     const poolBytes = points.length === 0 ? 0 : await storage.recoveryPoints.poolBytes();
@@ -141,7 +147,7 @@ export class RecoveryPoints {
 
   /** Lists a storage's recovery points. Creates missing RecoveryPoint objects, and deletes any whose data are gone. */
   async #pointsIn(storage: DriverWithRecoveryPoints, self: ClusterNode, limits: RecoveryPointLimits): Promise<Point[]> {
-    const { client, host, caches, storages, node, namespace } = this.#options;
+    const { client, caches, storages, namespace } = this.#options;
     const recoveryPoints = await storage.recoveryPoints.list();
     const { items } = await client.list(RECOVERY_POINTS, { namespace });
     const objects = this.#here(items).filter(({ spec }) => spec.location.storage === storage.name);
@@ -154,19 +160,10 @@ export class RecoveryPoints {
     const points: Point[] = [];
     for (const stored of recoveryPoints) {
       const found = { storage, stored, guest: guestOf(stored, caches.guests()) };
-      const oldPin = (await host.readFile(pinOf(found)))?.toString();
       const listed = objects.find(({ spec }) => spec.location.branch === stored.name);
-      const isOutdated = listed !== undefined && isBehindPin(listed, oldPin);
-      if (isOutdated) await execute(client, remove(RECOVERY_POINTS, listed));
-      const object =
-        (isOutdated ? undefined : listed) ??
-        (await client.create(RECOVERY_POINTS, newObject(found, self, oldPin !== undefined, items), {
-          fieldManager: agentManager(node),
-        }));
-      const pin = nextPin(object, oldPin);
-      const isPinned = pin !== undefined;
-      if (!isPinned) await host.removeFile(pinOf(found));
-      else if (pin !== oldPin) await host.writeFileAtomic(pinOf(found), pin, { mode: 0o600 });
+      const { object, isPinned } = await this.#objectOf(found, listed, (isKept) =>
+        newObject(found, self, isKept, items),
+      );
       const moved = await this.#movedDisk(found);
       const hasSuccessor = stored.successor !== undefined && stored.successor === moved?.incarnation;
       const hasVolume =
@@ -190,6 +187,25 @@ export class RecoveryPoints {
       });
     }
     return points;
+  }
+
+  /** Creates or replaces the recovery point's object if necessary, and stores on the host whether it is pinned. */
+  async #objectOf(
+    found: Found,
+    listed: RecoveryPoint | undefined,
+    create: (isPinned: boolean) => Written<RecoveryPoint>,
+  ) {
+    const { client, host, node } = this.#options;
+    const oldPin = (await host.readFile(pinOf(found)))?.toString();
+    const isOutdated = listed !== undefined && isBehindPin(listed, oldPin);
+    if (isOutdated) await execute(client, remove(RECOVERY_POINTS, listed));
+    const object =
+      (isOutdated ? undefined : listed) ??
+      (await client.create(RECOVERY_POINTS, create(oldPin !== undefined), { fieldManager: agentManager(node) }));
+    const pin = nextPin(object, oldPin);
+    if (pin === undefined) await host.removeFile(pinOf(found));
+    else if (pin !== oldPin) await host.writeFileAtomic(pinOf(found), pin, { mode: 0o600 });
+    return { object, isPinned: pin !== undefined };
   }
 
   /** The disk of the recovery point's volume, if that has moved to another storage of this host. */
