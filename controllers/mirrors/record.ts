@@ -185,7 +185,7 @@ function factsOf(
   { promotionRequest, leases }: Given,
 ): Facts {
   const { metadata, status = {} } = record;
-  const { sent, epoch = 0, nodeNames: [node = ""] = [] } = status;
+  const { sent, epoch = 0, nodes = [] } = status;
   const peer = (status.peer?.epoch ?? 0) > HIGHEST_PEER_EPOCH ? undefined : status.peer;
   const held = heldOf(record);
   const hasAnswered = isFresh(site, record, promotionRequest);
@@ -193,44 +193,20 @@ function factsOf(
   // it becomes primary, because the peer may be running the original.
   const isOriginal = guest !== undefined && uidsOf(guest).includes(record.spec.id);
   const isUnknownAtPeer = peer?.role === undefined && (isOriginal || (hasAnswered && !peer?.running));
-  const isFirst = mirrorOf(site, record, guest) !== undefined && held?.epoch === 0 && isUnknownAtPeer;
-  const { nodeName, lastNodeName = nodeName } = guest?.status ?? {};
-  // Agents check the GuestMirror before a start only if the Guest has `MIRROR_ANNOTATION`.
-  const isGated = guest === undefined || MIRROR_ANNOTATION in (guest.metadata.annotations ?? {});
-  // Whether the local Guest of this name is unrelated to the mirror. If so, `isAtRest` does not require it to stop.
-  const isOfAnother = guest === undefined && site.guests.has(metadata.name) && status.guestUid === undefined;
-  const [endedId, endedEpoch] = guest?.metadata.annotations?.[MIRROR_ENDED_ANNOTATION]?.split("/") ?? [];
   const mayStop = isCaughtUp(record) && peer?.catchUp !== true && whyNotStoppable(site, guest) === undefined;
   const asked = contactRequest(site, epoch, promotionRequest);
-  const isAdopted = guest?.status?.adoptedFrom !== undefined && epoch === 0;
   return {
     peer,
     sent,
-    isFirst,
-    volumes: [
-      ...(promoted ? [{ name: promoted.nodeName, role: "Primary" as const, epoch: promoted.mirrorEpoch ?? 0 }] : []),
-      ...(status.nodes ?? []),
-    ],
+    isFirst: mirrorOf(site, record, guest) !== undefined && held?.epoch === 0 && isUnknownAtPeer,
+    volumes: promoted
+      ? [{ name: promoted.nodeName, role: "Primary", epoch: promoted.mirrorEpoch ?? 0 }, ...nodes]
+      : nodes,
     held,
     isFresh: hasAnswered,
-    isAtRest:
-      leases !== undefined &&
-      isGated &&
-      !mayBeRestored(site) &&
-      (isOfAnother || isStoppedEverywhere(site, metadata.name, leases)),
-    hasGuest: guest !== undefined,
-    runs: guest?.status?.state === "Running",
-    isUnreported: isAdopted && guest.status?.state === undefined,
-    // The node on whose disks a recreated Guest may resume as the mirror's primary, without a Promotion. A Guest object
-    // that has run before does not qualify: its spec may predate changes made at the peer.
-    adoptedOn: isAdopted && guest.status?.startTime === undefined && nodeName === lastNodeName ? nodeName : undefined,
-    endedEpoch: (endedId === record.spec.id && Number(endedEpoch)) || 0,
-    // Whether this site is unable to send the guest's final snapshot to the peer, as a planned promotion requires.
-    hasFailed:
-      status.transfer?.state === "Failed" ||
-      site.isLost(node) ||
-      nodeName !== lastNodeName ||
-      hasOtherVolumes(guest, status.definition),
+    isAtRest: leases !== undefined && isAtRest(site, record, guest, leases),
+    ...factsOfGuest(record, guest),
+    hasFailed: cannotHandOver(site, record, guest),
     hasNotRun:
       status.promotedDataTime !== undefined && status.contactRequest?.startsWith(storeMark(site.cluster)) === true,
     isAheadOfPeer: isAheadOfPeer(record),
@@ -242,6 +218,38 @@ function factsOf(
     isRequesting: promotionRequest.request !== undefined,
     isPrepared: promotionRequest.isPrepared === true,
   };
+}
+
+function factsOfGuest({ spec, status }: GuestMirror, guest: Guest | undefined) {
+  const { nodeName, lastNodeName = nodeName, adoptedFrom, state, startTime } = guest?.status ?? {};
+  const [endedId, endedEpoch] = guest?.metadata.annotations?.[MIRROR_ENDED_ANNOTATION]?.split("/") ?? [];
+  const isAdopted = adoptedFrom !== undefined && (status?.epoch ?? 0) === 0;
+  return {
+    hasGuest: guest !== undefined,
+    runs: state === "Running",
+    isUnreported: isAdopted && state === undefined,
+    // The node on whose disks a recreated Guest may resume as the mirror's primary, without a Promotion. A Guest object
+    // that has run before does not qualify: its spec may predate changes made at the peer.
+    adoptedOn: isAdopted && startTime === undefined && nodeName === lastNodeName ? nodeName : undefined,
+    endedEpoch: (endedId === spec.id && Number(endedEpoch)) || 0,
+  };
+}
+
+function isAtRest(site: Site, { metadata, status }: GuestMirror, guest: Guest | undefined, leases: readonly Lease[]) {
+  // Agents check the GuestMirror before a start only if the Guest has `MIRROR_ANNOTATION`.
+  const isGated = guest === undefined || MIRROR_ANNOTATION in (guest.metadata.annotations ?? {});
+  // A local Guest of this name that is unrelated to the mirror need not stop.
+  const isOfAnother = guest === undefined && site.guests.has(metadata.name) && status?.guestUid === undefined;
+  return isGated && !mayBeRestored(site) && (isOfAnother || isStoppedEverywhere(site, metadata.name, leases));
+}
+
+/** Whether this site is unable to send the guest's final snapshot to the peer, as a planned promotion requires. */
+function cannotHandOver(site: Site, { status = {} }: GuestMirror, guest: Guest | undefined): boolean {
+  const { transfer, definition, nodeNames: [node = ""] = [] } = status;
+  const { nodeName, lastNodeName = nodeName } = guest?.status ?? {};
+  return (
+    transfer?.state === "Failed" || site.isLost(node) || nodeName !== lastNodeName || hasOtherVolumes(guest, definition)
+  );
 }
 
 /** Whether the volume list sent to the peer is outdated, so that a promotion would wait for the wrong volumes. */
@@ -295,49 +303,62 @@ function clearanceOf(site: Site, { status }: GuestMirror, standing: RoleState): 
   return { witnesses: site.boots.filter((boot) => before.includes(boot) || clearance.witnesses.includes(boot)) };
 }
 
-function placeOf(site: Site, record: GuestMirror, guest: Guest | undefined, standing: RoleState, given: Given) {
-  const { phase, handover } = standing;
-  const { vmid: had, nodeNames, nodes = [], sent, dataTime } = record.status ?? {};
-  const { promotionRequest, load } = given;
+type Place = { [K in "vmid" | "nodeNames" | "volumes" | "dataTime" | "refusal"]?: GuestMirrorStatus[K] | undefined };
+
+function placeOf(site: Site, record: GuestMirror, guest: Guest | undefined, standing: RoleState, given: Given): Place {
+  const { phase } = standing;
+  const { vmid: had, nodeNames, volumes, sent, dataTime } = record.status ?? {};
   const vmid = guest?.status?.vmid ?? given.vmid ?? had;
-  if (phase === "Following" || phase === "Released") {
-    const verdict = accept(site, record);
-    const times = nodes.flatMap((node) => node.dataTime ?? []).sort();
-    // Whether this site returned the primary role without running the guest. The time of its data is then unchanged.
-    const isGivenBack = phase === "Released" && handover === undefined;
-    const needed = "volumes" in verdict ? verdict.volumes : nodeNames && [];
-    return {
-      vmid,
-      nodeNames: needed && holders(site, record, needed, promotionRequest.unplanned !== undefined, load),
-      // A former primary's disks have no time until they are converted, and the other nodes' copies may be older.
-      dataTime: (isGivenBack || isConverting(heldOf(record)) ? dataTime : undefined) ?? times.at(-1),
-      ...(vmid === undefined && "volumes" in verdict ? {} : verdict),
-    };
-  }
-  const volumes =
-    phase === "Promoting"
-      ? promotedVolumes(site, record, guest, promotionRequest, erasedVolumes(site, record))
-      : record.status?.volumes;
-  const other = phase === "Promoting" ? otherCopy(site, record, standing, promotionRequest) : undefined;
-  if (other !== undefined) {
-    // Only named nodes report their copies, which are needed if this one fails too.
-    const rest = nodeNames?.filter((name) => name !== other.name) ?? [];
-    return { vmid, volumes, dataTime: other.dataTime, nodeNames: [other.name, ...rest] };
-  }
-  // Record when the promoted copy's data was written. If the peer takes the primary role back before the guest runs
-  // here, it compares this time with its own copy's, to verify that no writes are lost.
-  if (standing.isFromCopy) return { vmid, nodeNames, volumes, dataTime: heldOf(record)?.dataTime ?? dataTime };
+  if (phase === "Following" || phase === "Released") return placeOfStandby(site, record, vmid, standing, given);
+  if (phase === "Promoting") return { vmid, ...placeOfPromoted(site, record, guest, standing, given.promotionRequest) };
   // While the sites swap roles, the local Guest may be outdated, so do not update the GuestMirror's status from it.
-  if (
-    guest?.status?.nodeName === undefined ||
-    phase === "Promoting" ||
-    phase === "Releasing" ||
-    promotionRequest.isPrepared
-  )
+  if (guest?.status?.nodeName === undefined || phase === "Releasing" || given.promotionRequest.isPrepared)
     return { vmid, nodeNames, volumes, dataTime };
   const { nodeName, lastNodeName = nodeName } = guest.status;
   const sentTime = sent?.dataTime !== undefined && sent.epoch === record.status?.epoch ? sent.dataTime : dataTime;
   return { vmid, nodeNames: [lastNodeName], volumes: volumesToSend(guest), dataTime: sentTime };
+}
+
+function placeOfStandby(
+  site: Site,
+  record: GuestMirror,
+  vmid: number | undefined,
+  { phase, handover }: RoleState,
+  { promotionRequest, load }: Given,
+): Place {
+  const { nodeNames, nodes = [], dataTime } = record.status ?? {};
+  const verdict = accept(site, record);
+  const times = nodes.flatMap((node) => node.dataTime ?? []).sort();
+  // Whether this site returned the primary role without running the guest. The time of its data is then unchanged.
+  const isGivenBack = phase === "Released" && handover === undefined;
+  const needed = "volumes" in verdict ? verdict.volumes : nodeNames && [];
+  return {
+    vmid,
+    nodeNames: needed && holders(site, record, needed, promotionRequest.unplanned !== undefined, load),
+    // A former primary's disks have no time until they are converted, and the other nodes' copies may be older.
+    dataTime: (isGivenBack || isConverting(heldOf(record)) ? dataTime : undefined) ?? times.at(-1),
+    ...(vmid === undefined && "volumes" in verdict ? {} : verdict),
+  };
+}
+
+function placeOfPromoted(
+  site: Site,
+  record: GuestMirror,
+  guest: Guest | undefined,
+  standing: RoleState,
+  promotionRequest: PromotionRequest,
+): Place {
+  const { nodeNames, dataTime } = record.status ?? {};
+  const volumes = promotedVolumes(site, record, guest, promotionRequest, erasedVolumes(site, record));
+  const other = otherCopy(site, record, standing, promotionRequest);
+  if (other !== undefined) {
+    // Only named nodes report their copies, which are needed if this one fails too.
+    const rest = nodeNames?.filter((name) => name !== other.name) ?? [];
+    return { volumes, dataTime: other.dataTime, nodeNames: [other.name, ...rest] };
+  }
+  // Record when the promoted copy's data was written. If the peer takes the primary role back before the guest runs
+  // here, it compares this time with its own copy's, to verify that no writes are lost.
+  return { nodeNames, volumes, dataTime: (standing.isFromCopy ? heldOf(record)?.dataTime : undefined) ?? dataTime };
 }
 
 /** The newest acceptable copy on another node, if the node that is being promoted is lost or has lost its copy. */
