@@ -8,8 +8,9 @@ import { readSources } from "./syntax.ts";
 const root = join(import.meta.dirname, "../..");
 /** The lab and the benchmarks have reasons in the same table, which no user meets. */
 const SHIPPED = "{agent,controllers,crds,lib,plugin}/**/*.ts";
-/** `reasonEntries` lists these statuses and names of conditions and prechecks as reasons. */
-const NOT_REASONS = "True False AgentReady ConfigInSync CopiesRemoved CorosyncVersion GuestsCovered".split(" ");
+/** `reasonEntries` lists these statuses and names of conditions, prechecks and kinds as reasons. */
+const NOT_REASONS =
+  "True False AgentReady ConfigInSync CopiesRemoved CorosyncVersion GuestsCovered Migration Promotion".split(" ");
 
 describe("docs/reference/reasons.md", () => {
   const files = globSync(SHIPPED, { cwd: root }).filter(
