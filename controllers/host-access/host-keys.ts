@@ -25,7 +25,7 @@ export function hostKeysController(parts: {
     // Secrets are not watched. A change of a key shows in the published configuration or the Cluster's conditions.
     reads: {
       nodes: (node) => node?.metadata.name ?? "",
-      configMaps: true,
+      configMaps: (config) => JSON.stringify(config?.data) ?? "",
       clusters: (cluster) => JSON.stringify(cluster?.status?.conditions) ?? "",
     },
     gather: {
