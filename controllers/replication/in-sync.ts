@@ -9,6 +9,7 @@ import {
   hadDisks,
   IN_SYNC,
   isActiveJob,
+  type NodeData,
   type ReplicationJob,
   SYNC_REASONS,
   syncInForce,
@@ -25,10 +26,11 @@ interface View {
   readonly wallMs: number;
 }
 
+const no = (reason: string, message: string): Finding => ({ type: IN_SYNC, status: "False", reason, message });
+const yes = (reason: string, message: string): Finding => ({ ...no(reason, message), status: "True" });
+
 export function inSync(job: ReplicationJob, guest: Guest | undefined, target: string, view: View): Finding {
   const { cluster, inventories = [], jobs, nodes, wallMs } = view;
-  const no = (reason: string, message: string): Finding => ({ type: IN_SYNC, status: "False", reason, message });
-  const yes = (reason: string, message: string): Finding => ({ ...no(reason, message), status: "True" });
   if (guest === undefined || cluster === undefined || !isActiveJob(job) || guest.status?.nodeName === target)
     return no("Inactive", "the job does not run; see its condition Ready");
   const unsupported = whyNotSynchronous(guest);
@@ -46,11 +48,13 @@ export function inSync(job: ReplicationJob, guest: Guest | undefined, target: st
     return no(synchronous.reason ?? "OutOfSync", synchronous.message ?? "");
   if (findCondition(node, "AgentReady")?.status !== "True")
     return no("TargetOffline", `the agent of ${target} is unreachable; see ClusterNode "${target}"`);
-  if (record?.targetNodeName !== target)
-    return no("Pending", "joining needs a running guest, a first copy, and agents that support this mode");
+  if (record?.targetNodeName !== target) return no("Pending", "joining needs a running guest and a first copy");
   if (record.state === "Joining") return no("Joining", `the difference is being sent to ${target}`);
-  const data = dataOf(guest);
-  const warning = record.message ? `. Warning: ${record.message}` : "";
+  return ofJoinedTarget(target, dataOf(guest), record.message);
+}
+
+function ofJoinedTarget(target: string, data: NodeData | undefined, message: string | undefined): Finding {
+  const warning = message ? `. Warning: ${message}` : "";
   if (data?.is === "Newest")
     return yes(IN_SYNC, `${target} has every completed write to the replicated volumes${warning}`);
   if (data !== undefined && "volume" in data)
