@@ -175,37 +175,10 @@ export class ClusterCrm {
    * @throws QuorateError if a decision could not be written
    */
   async round(leadership: Leadership): Promise<void> {
-    let steps = 0;
+    const tally = { steps: 0 };
     try {
-      for (let step = 0; step < STEPS_A_ROUND; step += 1) {
-        const stored = this.#options.objects();
-        if (stored && this.#delayedWrites(stored).hasUnknown) this.#state = undefined;
-        if (this.#mustBegin(leadership.incarnation) && this.#waitsToBegin()) return;
-        const read = await this.#reread(leadership);
-        // After a fence, reread the DiskInventories: the cache may lack the fenced host's last replication run.
-        const reports = step === 0 ? {} : await readInventories(this.#options, leadership.signal);
-        this.observe();
-        const known = { changes: this.#changes, verdict: this.#watch.observer.verdict };
-        const cached = this.#options.objects();
-        if (cached === undefined) this.#listensSince = this.#options.clock.elapsedMs();
-        if (cached === undefined || leadership.signal.aborted || !leadership.mayAct()) return;
-        const isRestored = hasGoneBack(this.#lastCached ?? cached, cached);
-        this.#lastCached = cached;
-        if (isRestored) {
-          this.#state = undefined;
-          continue;
-        }
-        // Compute the fencing delays from the API server's reply: the watch cache may lack the last leader's writes.
-        if (read !== undefined) this.#watch.takeTimings(read.cluster, read.nodes);
-        steps += 1;
-        this.#quiet = undefined;
-        const { leasesChanged, rest } = await this.#step({ ...cached, ...reports, ...read }, leadership);
-        // The caches may differ from objects that were read directly, so they need an evaluation of their own.
-        if (rest !== undefined && read === undefined && step === 0) this.#quiet = { ...known, ...rest };
-        if (leasesChanged) continue;
-        this.#failures = 0;
-        return;
-      }
+      for (let step = 0; step < STEPS_A_ROUND; step += 1)
+        if (!(await this.#evaluate(leadership, step === 0, tally))) return;
       this.#options.log.warn("the round did not settle; the next one continues it");
     } catch (error) {
       this.#state = undefined;
@@ -213,8 +186,38 @@ export class ClusterCrm {
       this.#failures += 1;
       throw error;
     } finally {
-      roundSteps.observe({ namespace: this.#options.namespace }, steps);
+      roundSteps.observe({ namespace: this.#options.namespace }, tally.steps);
     }
+  }
+
+  /** Reads the objects, and makes one step if the CRM may act on them. @returns whether another must follow at once */
+  async #evaluate(leadership: Leadership, isFirst: boolean, tally: { steps: number }): Promise<boolean> {
+    const stored = this.#options.objects();
+    if (stored && this.#delayedWrites(stored).hasUnknown) this.#state = undefined;
+    if (this.#mustBegin(leadership.incarnation) && this.#waitsToBegin()) return false;
+    const read = await this.#reread(leadership);
+    // After a fence, reread the DiskInventories: the cache may lack the fenced host's last replication run.
+    const reports = isFirst ? {} : await readInventories(this.#options, leadership.signal);
+    this.observe();
+    const known = { changes: this.#changes, verdict: this.#watch.observer.verdict };
+    const cached = this.#options.objects();
+    if (cached === undefined) this.#listensSince = this.#options.clock.elapsedMs();
+    if (cached === undefined || leadership.signal.aborted || !leadership.mayAct()) return false;
+    const isRestored = hasGoneBack(this.#lastCached ?? cached, cached);
+    this.#lastCached = cached;
+    if (isRestored) {
+      this.#state = undefined;
+      return true;
+    }
+    // Compute the fencing delays from the API server's reply: the watch cache may lack the last leader's writes.
+    if (read !== undefined) this.#watch.takeTimings(read.cluster, read.nodes);
+    tally.steps += 1;
+    this.#quiet = undefined;
+    const { leasesChanged, rest } = await this.#step({ ...cached, ...reports, ...read }, leadership);
+    // The caches may differ from objects that were read directly, so they need an evaluation of their own.
+    if (rest !== undefined && read === undefined && isFirst) this.#quiet = { ...known, ...rest };
+    if (!leasesChanged) this.#failures = 0;
+    return leasesChanged;
   }
 
   /** Calls `crmStep` once. Writes its decisions first, and statuses that are only informational afterwards. */
@@ -240,9 +243,7 @@ export class ClusterCrm {
     const result = crmStep(before, this.#migrations.steer({ ...facts, state: before }), now, DEFAULT_CRM_PARAMETERS);
     const context = this.#context(objects, view, leadership, now);
     const moment = { elapsedMs: now, wallMs };
-    const restMs = restAfter(result, view);
-    const isChecked = skippedWork.isChecked && restMs > 0;
-    const check = isChecked ? this.#restCheck(objects, result.state, moment, leadership) : undefined;
+    const { restMs, check } = this.#plannedRest(objects, result, view, moment, leadership);
     const { storeWentBack } = result.state;
     const wentBack = view.quorate && storeWentBack !== undefined && storeWentBack.since !== before.storeWentBack?.since;
     if (storeWentBack === undefined) this.#withdrawnFor.clear();
@@ -280,6 +281,13 @@ export class ClusterCrm {
     }
     if (restMs === 0 || !isWritten || this.#fenceOrders.areOpen) return { leasesChanged };
     return { leasesChanged, rest: { until: this.#lastRound + restMs, check } };
+  }
+
+  /** How long the CRM may skip rounds after this result, and the check of that if skipped work is verified. */
+  #plannedRest(objects: ClusterObjects, result: CrmStepResult, view: CrmView, now: Now, leadership: Leadership) {
+    const restMs = restAfter(result, view);
+    const isChecked = skippedWork.isChecked && restMs > 0;
+    return { restMs, check: isChecked ? this.#restCheck(objects, result.state, now, leadership) : undefined };
   }
 
   #delayedWrites(objects: ClusterObjects) {

@@ -64,6 +64,14 @@ export function forcedVerdict(migration: Migration, facts: ForceFacts): ForcedVe
     return failed("MoveFailed", `"${name}" went to ${source} meanwhile; see kubectl quorate why ${name}`);
   if (!settled || !view.quorate || state.storeWentBack !== undefined)
     return waits("ClusterNotReady", "it begins when the cluster is quorate, and the controllers know what runs");
+  return takeFromSource(migration, guest, source, facts);
+}
+
+/** Checks that the source cannot run the guest, and that the target has a copy whose age the user has accepted. */
+function takeFromSource(migration: Migration, guest: Guest, source: string, facts: ForceFacts): ForcedVerdict {
+  const { state, view } = facts;
+  const { guestName: name, targetNodeName: target } = migration.spec;
+  const record = named(state.guests, name);
   // A forced Migration normally needs a lost source node. An online source that lacks the guest's data also qualifies.
   const lacksData = record?.state === "Recovery" && dataOn(source, guest, facts)?.is !== "Newest";
   const { member, abandoned } = named(view.nodes, source) ?? {};

@@ -1,4 +1,5 @@
 /** Computes the controllers' part of a GuestMirror's status. Pure. */
+
 import {
   type Guest,
   type GuestMirror,
@@ -13,6 +14,7 @@ import {
   WITHOUT_PEER_ANNOTATION,
 } from "../../crds/index.ts";
 import type { Lease } from "../../lib/kube/index.ts";
+import { withoutUndefined } from "../../lib/without-undefined.ts";
 import { describe, sha256, volumesToSend } from "./definition.ts";
 import { type MirroredDisk, mirroredDisks, unrecordedPrimary } from "./disks.ts";
 import { erasedVolumes, nextDefinitions, returnedDefinition } from "./promoted-definition.ts";
@@ -128,7 +130,7 @@ export function nextStatus(site: Site, record: GuestMirror, given: Given): Guest
     definitions: definitions.length > 0 ? definitions : undefined,
     promotedDataTime: promotedDataTime(site, record, standing),
   };
-  return Object.fromEntries(Object.entries(status).filter(([, value]) => value !== undefined));
+  return withoutUndefined(status);
 }
 
 /** Why this site cannot hand the guest over for the peer's planned promotion. */

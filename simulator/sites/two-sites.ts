@@ -229,7 +229,6 @@ function scenarioOf(site: string, hosts: number, services: object): Scenario {
   );
   return parseScenario({
     name: site,
-    timings: "quorate",
     setup: { nodes, services },
     steps: [],
     step_times: [],
