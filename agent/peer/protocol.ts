@@ -11,7 +11,7 @@ import {
   text,
   textThat,
 } from "../runtime/index.ts";
-import { ANY_NODE, checkedLabel, checkedUid, isSnapshotId } from "../storage/drivers/index.ts";
+import { ANY_NODE, checkedLabel, checkedUid, isSnapshotId, type Stamp } from "../storage/drivers/index.ts";
 
 const snapshotId = textThat(isSnapshotId);
 const uid = textThat((value) => checkedUid(value) === value);
@@ -28,6 +28,7 @@ const volume = record({
 const snapshotRef = record({ id: snapshotId, name: text });
 const mark = record({ node, id: optional(snapshotId), also: optional(only(true)) });
 
+/** A schema drops the fields that it does not list, so this one must list all. */
 const stamp = record({
   run: number,
   sequence: number,
@@ -35,12 +36,13 @@ const stamp = record({
   interim: optional(only(true)),
   dataTime: text,
   sourceDataTime: optional(text),
+  ancestry: optional(text),
   epoch: optional(number),
   volumes: optional(number),
   volumeNames: optional(list(text) as Schema<string[]>),
   sessionId: optional(text),
   includedSessionIds: optional(list(text) as Schema<string[]>),
-});
+} satisfies Record<keyof Stamp, unknown>);
 
 const operation = record({ op: text });
 
