@@ -6,7 +6,7 @@ import type { Guest } from "../../../crds/index.ts";
 import { systemClock } from "../../../lib/clock.ts";
 import { FakeHost } from "../../host/testing/fake-host.ts";
 import { rememberIdleStamp } from "../../storage/drivers/index.ts";
-import { turnIntoCopy } from "./lineage.ts";
+import { stampRun, turnIntoCopy } from "./lineage.ts";
 import { OwnerWithFakeDisks } from "./testing/owner.ts";
 
 /** The owner on n2 of a stopped guest that is bound there. */
@@ -60,4 +60,31 @@ test("disks that become a copy after a reboot are dated one second after their l
   const storages = { of: () => ({ replication, inspect: async () => [] }) };
   await turnIntoCopy([[state.id, state]], { host, clock: systemClock, storages }, {});
   assert.deepEqual(times, [at(8).dataTime]);
+});
+
+/** The ancestry that `stampRun` gives to the disk "data", which precedes "root" as a volume awaiting hot-plug does. */
+async function ancestryOfData(stamps: { data?: object; root: object }, run: number) {
+  const volumes = ["data", "root"].map((volume) => ({ vmid: 100, volume, storage: "tank" }));
+  const written = [];
+  const inspect = async (refs) => refs.map(({ volume }) => ({ stamp: stamps[volume], versions: [] }));
+  const replication = { stamp: async (_, stamp) => written.push(stamp) };
+  const storages = { localVolumes: () => volumes, of: () => ({ inspect, replication }) };
+  await stampRun({} as Guest, volumes.slice(0, 1), run, { clock: systemClock, storages } as never);
+  assert.equal(written.length, 1);
+  return written[0].ancestry;
+}
+
+test("a volume that is added again joins the guest's branch, not the one in which it was removed", async () => {
+  const [data, root] = [
+    { run: 2, sequence: 0, ancestry: "w" },
+    { run: 4, sequence: 0, ancestry: "w@2,x@3,y" },
+  ];
+  assert.equal(await ancestryOfData({ data, root }, 4), root.ancestry);
+  assert.equal(await ancestryOfData({ data, root }, 5), root.ancestry);
+});
+
+test("a volume that joins a run without ancestry begins no branch of its own", async () => {
+  const root = { run: 4, sequence: 0 };
+  assert.equal(await ancestryOfData({ root }, 4), undefined);
+  assert.match(await ancestryOfData({ root }, 5), /^@4,\w+$/);
 });

@@ -36,21 +36,23 @@ export async function stampRun(
   inheritsSessions = false,
 ): Promise<void> {
   if (run === undefined || volumes.length === 0) return;
-  const stamp = stampOfRun(run, clock.wallMs(), ancestryAfter(await firstStamp(guest, storages), random));
+  const stamp = stampOfRun(run, clock.wallMs(), ancestryAfter(await furthestStamp(guest, storages), run, random));
   if (inheritsSessions) return restamp(storages, volumes, (before) => ({ ...stamp, ...inheritedSessions(before) }));
   await mapSettled(volumes, async (volume) => {
     await requireDriver(storages, volume).replication?.stamp(volume, stamp);
   });
 }
 
-/** All disks of a guest share one ancestry. It is that of the first, because others come and go. */
-async function firstStamp(guest: Guest, storages: Parts["storages"]): Promise<Stamp | undefined> {
+/** All disks of a guest share one ancestry. A volume that was added again still has the stamp of its last use. */
+async function furthestStamp(guest: Guest, storages: Parts["storages"]): Promise<Stamp | undefined> {
+  const stamps: Stamp[] = [];
   for (const volume of storages.localVolumes(guest)) {
     const [state] = (await storages.of(volume.storage)?.inspect([volume])) ?? [];
     const stamp = state?.stamp ?? state?.versions.findLast(({ stamp }) => stamp)?.stamp;
-    if (stamp !== undefined) return stamp;
+    if (stamp !== undefined) stamps.push(stamp);
   }
-  return undefined;
+  const rank = (stamp: Stamp) => rankOf(stamp.sequence === 0 ? { ...stamp, final: true } : stamp);
+  return stamps.sort((a, b) => rank(b) - rank(a))[0];
 }
 
 /**

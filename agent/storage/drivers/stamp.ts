@@ -71,11 +71,14 @@ export function stampOfRun(run: number, wallMs: number, ancestry?: string): Stam
   return { run, sequence: 0, dataTime: rfc3339(wallMs), ...(ancestry && { ancestry }) };
 }
 
-/** The ancestry of a run that starts from data with this stamp. Only the disk that wrote a named branch continues it. */
-export function ancestryAfter(stamp: Stamp | undefined, random: () => number): string {
+/**
+ * The ancestry of `run`, given the stamp of the guest's data. Only the disk that wrote a named branch continues it. A
+ * run keeps the ancestry with which it began, even none, so that its disks agree.
+ */
+export function ancestryAfter(stamp: Stamp | undefined, run: number, random: () => number): string {
   const { ancestry = "" } = stamp ?? {};
   const isWriter = stamp?.sequence === 0 && !isSealed(stamp);
-  return isWriter && /\w$/.test(ancestry) ? ancestry : branchFrom(stamp, random());
+  return isWriter && (stamp.run === run || /\w$/.test(ancestry)) ? ancestry : branchFrom(stamp, random());
 }
 
 /**
