@@ -155,7 +155,7 @@ export const EXEMPTIONS: Readonly<Record<string, Exemption>> = {
     applies: ({ details }) => details.wasReplaced === true,
   },
   "write-unflushed": {
-    rules: /^data\.(last-holder-removed|not-newest)/,
+    rules: /^data\.(last-holder-removed|not-newest|wrong-ancestry)/,
     because: "only one write is gone, which the guest had not flushed when its synchronous target lost power",
     see: "how-to/synchronous-replication.md#what-a-failure-loses",
     applies: ({ details }) => details.isUnflushed === true,

@@ -19,7 +19,8 @@ export function wrongAncestor({ volumes: [id] }: Writer, { disks, nodes }: Stage
     const b = states.find((other) => !hasWrites(other.content, a.content) && isContainedIn(a.stamp, other.stamp));
     if (b === undefined) continue;
     const [ancestor, descendant] = [a, b].map((one) => `${JSON.stringify(one.stamp)} on ${one.node}`);
-    return { node: a.node, ancestor, descendant, records: [a, b].map(({ content }) => numberOf(content)) };
+    const isUnflushed = b.content === a.content?.previous && disks.sync.droppedOn.has(a.content);
+    return { node: a.node, ancestor, descendant, isUnflushed };
   }
   return undefined;
 }
