@@ -166,7 +166,6 @@ export interface Final {
 }
 
 export interface InitialState {
-  readonly leader?: string;
   readonly nodes: Readonly<Record<string, string>>;
   readonly services: Readonly<Record<string, { node: string; state: string; target?: string }>>;
 }

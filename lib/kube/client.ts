@@ -54,8 +54,6 @@ export interface DeleteOptions extends CallOptions {
   /** Deletes the object only if it has this uid. */
   uid?: string;
   resourceVersion?: string;
-  propagationPolicy?: "Background" | "Foreground" | "Orphan";
-  gracePeriodSeconds?: number;
 }
 
 /** The interface of KubeClient. Depend on this, or on a Pick of it, so that a test can pass a double. */
@@ -236,7 +234,7 @@ export class KubeClient {
     key: ObjectKey,
     options: DeleteOptions = {},
   ): Promise<boolean> {
-    const { uid, resourceVersion, propagationPolicy, gracePeriodSeconds } = options;
+    const { uid, resourceVersion } = options;
     try {
       await this.#json<unknown>({
         doing: `delete ${type.kind} ${formatKey(key)}`,
@@ -245,8 +243,6 @@ export class KubeClient {
         body: JSON.stringify({
           apiVersion: "v1",
           kind: "DeleteOptions",
-          propagationPolicy,
-          gracePeriodSeconds,
           preconditions: uid === undefined && resourceVersion === undefined ? undefined : { uid, resourceVersion },
         }),
         repeatable: false,

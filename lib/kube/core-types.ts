@@ -15,7 +15,6 @@ export interface Lease extends KubeObject {
 export interface ConfigMap extends KubeObject {
   data?: Record<string, string>;
   binaryData?: Record<string, string>;
-  immutable?: boolean;
 }
 
 export interface Secret extends KubeObject {
@@ -24,7 +23,6 @@ export interface Secret extends KubeObject {
   data?: Record<string, string>;
   /** Plain-text values for writing a Secret. The API server merges them into `data`, and never returns this field. */
   stringData?: Record<string, string>;
-  immutable?: boolean;
 }
 
 export interface ServiceAccount extends KubeObject {
@@ -42,7 +40,6 @@ export interface ObjectReference {
   name?: string;
   uid?: string;
   resourceVersion?: string;
-  fieldPath?: string;
 }
 
 export interface Event extends KubeObject {
@@ -70,14 +67,10 @@ export interface Pod extends KubeObject {
   spec?: {
     nodeName?: string;
     serviceAccountName?: string;
-    hostNetwork?: boolean;
     containers?: { name: string; image: string }[];
-    nodeSelector?: Record<string, string>;
   };
   status?: {
     phase?: string;
-    podIP?: string;
-    hostIP?: string;
     conditions?: KubeCondition[];
     containerStatuses?: { name: string; ready: boolean; restartCount: number; image: string }[];
   };
@@ -88,17 +81,11 @@ export interface Service extends KubeObject {
 }
 
 export interface Node extends KubeObject {
-  spec?: { unschedulable?: boolean; taints?: { key: string; value?: string; effect: string }[]; providerID?: string };
+  spec?: { unschedulable?: boolean };
   status?: {
     conditions?: KubeCondition[];
     addresses?: { type: string; address: string }[];
-    nodeInfo?: {
-      bootID?: string;
-      systemUUID?: string;
-      kernelVersion?: string;
-      osImage?: string;
-      kubeletVersion?: string;
-    };
+    nodeInfo?: { systemUUID?: string };
   };
 }
 

@@ -29,12 +29,8 @@ export interface EventRecorderOptions {
   controller: string;
   /** The reporting instance: the name of the pod or node. */
   instance: string;
-  /**
-   * How many distinct events per object and reason are written without throttling; default 10. After that, one is
-   * written every `refillMs`; default 30 s.
-   */
+  /** How many distinct events per object and reason are written without throttling; default 10. */
   burst?: number;
-  refillMs?: number;
   /** The minimum interval between updates of a repeating event's count; default 10 s. */
   seriesMs?: number;
   clock?: Clock;
@@ -49,6 +45,8 @@ const QUEUE_LIMIT = 500;
 const SERIES_LIMIT = 2_000;
 /** After this long without a repetition, an identical event creates a new Event instead of raising the count. */
 const SERIES_ENDS_MS = 600_000;
+/** Once the burst is used up, one event per object and reason is written at this interval. */
+const REFILL_MS = 30_000;
 const TRIES = 8;
 const RETRY = { baseMs: 500, maxMs: 30_000 };
 
@@ -183,10 +181,10 @@ export class EventRecorder {
 
   /** Rate-limits events with a token bucket for each object and reason. */
   #allowed(event: Event, now: number): boolean {
-    const { burst = 10, refillMs = 30_000 } = this.#options;
+    const { burst = 10 } = this.#options;
     const key = JSON.stringify([event.regarding.kind, event.regarding.namespace, event.regarding.name, event.reason]);
     const bucket = this.#buckets.get(key) ?? { tokens: burst, atMs: now };
-    const tokens = Math.min(burst, bucket.tokens + (now - bucket.atMs) / refillMs);
+    const tokens = Math.min(burst, bucket.tokens + (now - bucket.atMs) / REFILL_MS);
     this.#buckets.delete(key);
     this.#buckets.set(key, { tokens: tokens >= 1 ? tokens - 1 : tokens, atMs: now });
     if (this.#buckets.size > SERIES_LIMIT) this.#buckets.delete(this.#buckets.keys().next().value ?? "");

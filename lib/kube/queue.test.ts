@@ -216,46 +216,25 @@ describe("a work queue", () => {
     assert.deepEqual(times(), [0, 30_000, 90_000, 150_000]);
   });
 
-  it("of several addAfter the earliest counts, and they become one", async () => {
-    const q = start(async () => undefined);
-    q.addAfter("a", 500);
-    q.addAfter("a", 200);
-    q.addAfter("a", 300);
-    q.addAfter("b", 100);
-    await clock.advance(1_000);
-    assert.deepEqual(runs, [
-      { key: "b", atMs: 100 },
-      { key: "a", atMs: 200 },
-    ]);
-  });
-
-  it("a run does not cancel a pending addAfter", async () => {
-    const q = start(async () => undefined);
-    q.addAfter("a", 1_000);
-    q.add("a");
-    await clock.advance(2_000);
-    assert.deepEqual(times(), [0, 1_000]);
-  });
-
   it("stop aborts what runs, waits for it, and starts nothing more", async () => {
     const ended: string[] = [];
-    const q = start((key, signal) =>
-      new Promise<undefined>((resolve) =>
-        signal.addEventListener("abort", () => setImmediate(() => resolve(undefined))),
-      ).finally(() => ended.push(key)),
-    );
+    const q = start(async (key, signal) => {
+      if (key === "b") return { requeueAfterMs: 10 };
+      await new Promise((resolve) => signal.addEventListener("abort", () => setImmediate(resolve)));
+      ended.push(key);
+      return undefined;
+    });
     q.add("a");
-    q.addAfter("b", 10);
+    q.add("b");
     await settled();
     q.add("a");
     await q.stop();
     assert.deepEqual(ended, ["a"]);
     q.add("c");
-    q.addAfter("d", 1);
     await clock.advance(60_000);
     assert.deepEqual(
       runs.map((run) => run.key),
-      ["a"],
+      ["a", "b"],
     );
     assert.equal(clock.sleeping, 0, "no timer is left");
   });
@@ -265,7 +244,6 @@ describe("a work queue", () => {
     const step = fc.record({
       key: fc.constantFrom(...keys),
       waitMs: fc.nat(20),
-      after: fc.nat(3),
       fails: fc.boolean(),
       workMs: fc.nat(15),
     });
@@ -292,10 +270,9 @@ describe("a work queue", () => {
           },
         });
         const added = new Map<string, number>();
-        for (const { key, waitMs, after, fails, workMs } of steps) {
+        for (const { key, waitMs, fails, workMs } of steps) {
           next = { fails, workMs };
-          if (after > 0) q.addAfter(key, after);
-          else q.add(key);
+          q.add(key);
           added.set(key, ++sequence);
           await time.advance(waitMs);
         }

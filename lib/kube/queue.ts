@@ -76,8 +76,6 @@ export class WorkQueue {
   readonly #tasks: TaskRunner;
   /** Keys that were added while being reconciled. */
   readonly #again = new Set<string>();
-  /** When each key that was delayed with `addAfter` is due, in `Clock.elapsedMs` time. */
-  readonly #asked = new Map<string, number>();
   /** When to reconcile each key again after a failure or `requeueAfterMs`. Cleared if the key is reconciled sooner. */
   readonly #retry = new Map<string, number>();
   #fingerprints: ReadonlyMap<string, string> = new Map();
@@ -106,19 +104,6 @@ export class WorkQueue {
     this.#work();
   }
 
-  /** Adds the key after `ms`. If it is already scheduled, the earlier time applies. */
-  addAfter(key: string, ms: number): void {
-    if (this.#isStopped) return;
-    if (ms <= 0) {
-      this.add(key);
-      return;
-    }
-    const dueMs = this.#clock.elapsedMs() + ms;
-    if ((this.#asked.get(key) ?? Number.POSITIVE_INFINITY) <= dueMs) return;
-    this.#asked.set(key, dueMs);
-    this.#setAlarm(dueMs);
-  }
-
   /**
    * Queues each key that was added to, changed in or removed from `fingerprints` since the last call.
    * @param fingerprints for each key, a string that changes whenever the key needs a reconcile
@@ -136,7 +121,7 @@ export class WorkQueue {
 
   /** Aborts the key's reconcile, unqueues the key, and resets its backoff. Resolves when the reconcile has ended. */
   cancel(key: string): Promise<void> {
-    for (const pending of [this.#ready, this.#again, this.#asked, this.#retry]) pending.delete(key);
+    for (const pending of [this.#ready, this.#again, this.#retry]) pending.delete(key);
     return this.#tasks.cancel(key);
   }
 
@@ -146,7 +131,6 @@ export class WorkQueue {
     this.#isStopped = true;
     this.#ready.clear();
     this.#again.clear();
-    this.#asked.clear();
     this.#retry.clear();
     this.#alarm?.cancel.abort();
     await this.#tasks.cancelAll();
@@ -238,13 +222,11 @@ export class WorkQueue {
     this.#alarm = undefined;
     const now = this.#clock.elapsedMs();
     let nextMs = Number.POSITIVE_INFINITY;
-    for (const due of [this.#asked, this.#retry]) {
-      for (const [key, dueMs] of due) {
-        if (dueMs > now) nextMs = Math.min(nextMs, dueMs);
-        else {
-          due.delete(key);
-          this.#enqueue(key);
-        }
+    for (const [key, dueMs] of this.#retry) {
+      if (dueMs > now) nextMs = Math.min(nextMs, dueMs);
+      else {
+        this.#retry.delete(key);
+        this.#enqueue(key);
       }
     }
     if (Number.isFinite(nextMs)) this.#setAlarm(nextMs);

@@ -140,10 +140,6 @@ export class SimulatedNode {
     return this.#agent?.process.runs === true;
   }
 
-  get hasAgent(): boolean {
-    return this.#agent !== undefined;
-  }
-
   isInMaintenance(api: MemoryApi): boolean {
     const { name, namespace } = this.#parts;
     return api.peek(CLUSTER_NODES, { namespace, name })?.spec.availability === "Maintenance";

@@ -12,9 +12,6 @@ test("reads the running configuration, the members' versions and the links", () 
   assert.deepEqual(describeRunning(parseCmap(CMAP), parseCmap(CMAP_STATISTICS), 1), {
     clusterName: "ring",
     configVersion: 4,
-    transport: "knet",
-    cipher: "aes256",
-    hash: "sha256",
     tokenMilliseconds: 1650,
     consensusMilliseconds: 1980,
     configuredNodes: [1, 2, 10],
@@ -22,20 +19,16 @@ test("reads the running configuration, the members' versions and the links", () 
       { nodeId: 1, name: "n1" },
       { nodeId: 2, name: "n2" },
     ],
-    memberConfigVersions: [
-      { nodeId: 1, configVersion: 4 },
-      { nodeId: 2, configVersion: 3 },
-    ],
     links: [
       {
         number: 0,
         address: "10.9.0.1",
         peers: [
-          { nodeId: 2, connected: true, latencyMicroseconds: 177, downCount: 1 },
-          { nodeId: 10, connected: false, downCount: 2 },
+          { nodeId: 2, connected: true, latencyMicroseconds: 177 },
+          { nodeId: 10, connected: false },
         ],
       },
-      { number: 1, address: "10.9.1.1", peers: [{ nodeId: 2, connected: true, downCount: 0 }] },
+      { number: 1, address: "10.9.1.1", peers: [{ nodeId: 2, connected: true }] },
     ],
   });
 });
@@ -43,7 +36,6 @@ test("reads the running configuration, the members' versions and the links", () 
 test("values that corosync omits are absent, not zero", () => {
   assert.deepEqual(describeRunning(parseCmap(""), parseCmap(""), 1), {
     configuredNodes: [],
-    memberConfigVersions: [],
     links: [],
   });
 });

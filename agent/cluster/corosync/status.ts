@@ -11,9 +11,6 @@ export interface CorosyncStatus {
   running?: {
     clusterName?: string;
     configVersion?: number;
-    transport?: string;
-    cipher?: string;
-    hash?: string;
     /** The token timeout in effect, which corosync derives from its configuration and the number of nodes. */
     tokenMilliseconds?: number;
     consensusMilliseconds?: number;
@@ -21,8 +18,6 @@ export interface CorosyncStatus {
     configuredNodes: number[];
     /** The node names in the nodelist that corosync has loaded. Absent if no node has a name. */
     nodeNames?: { nodeId: number; name: string }[];
-    /** The config_version that each member reports. */
-    memberConfigVersions: { nodeId: number; configVersion: number }[];
     links: LinkStatus[];
   };
 }
@@ -39,8 +34,6 @@ export interface PeerLink {
   connected: boolean;
   /** The round-trip time by ICMP, or else corosync's own mean. Absent until there are enough samples. */
   latencyMicroseconds?: number;
-  /** How often the link went down since corosync started. */
-  downCount: number;
 }
 
 /** Corosync's configuration and statistics maps, with the keys that corosync-cmapctl shows. */
@@ -126,14 +119,10 @@ export function describeRunning(
   return {
     ...text("clusterName", "totem.cluster_name"),
     ...number("configVersion", "totem.config_version"),
-    ...text("transport", "totem.transport"),
-    ...text("cipher", "totem.crypto_cipher"),
-    ...text("hash", "totem.crypto_hash"),
     ...number("tokenMilliseconds", "runtime.config.totem.token"),
     ...number("consensusMilliseconds", "runtime.config.totem.consensus"),
     configuredNodes: cmapNodeIds(config),
     ...(names.length === 0 ? {} : { nodeNames: names }),
-    memberConfigVersions: memberConfigVersions(config),
     links: linksOf(config, statistics, nodeId, measure),
   };
 }
@@ -141,18 +130,6 @@ export function describeRunning(
 /** Extracts the version from the output of `corosync -v`. */
 export function parseVersion(output: string): string | undefined {
   return /version '([^']+)'/.exec(output)?.[1];
-}
-
-function memberConfigVersions(config: Cmap): { nodeId: number; configVersion: number }[] {
-  const versions = [];
-  for (const [key, value] of config) {
-    const id = /^runtime\.members\.(\d+)\.status$/.exec(key)?.[1];
-    const configVersion = cmapNumber(config, `runtime.members.${id}.config_version`);
-    // Corosync keeps the `runtime.members` keys of nodes that have left, so count only the status "joined".
-    if (id !== undefined && value === "joined" && configVersion !== undefined)
-      versions.push({ nodeId: Number(id), configVersion });
-  }
-  return versions.sort((a, b) => a.nodeId - b.nodeId);
 }
 
 function linksOf(config: Cmap, statistics: Cmap, ownId: number, measure?: Measure): LinkStatus[] {
@@ -181,7 +158,6 @@ function linksOf(config: Cmap, statistics: Cmap, ownId: number, measure?: Measur
       nodeId: Number(peer),
       connected: value === "1",
       ...(latency === undefined ? {} : { latencyMicroseconds: latency }),
-      downCount: cmapNumber(statistics, `${prefix}.down_count`) ?? 0,
     });
     links.set(link.number, link);
   }

@@ -21,7 +21,7 @@ const settled = {
     votes: { expected: 1, highestExpected: 1, total: 1, needed: 1 },
     flags: ["Quorate"],
   },
-  running: { configVersion: 4, configuredNodes: [1], memberConfigVersions: [], links: [] },
+  running: { configVersion: 4, configuredNodes: [1], links: [] },
   leave: false,
   replacesForeign: false,
 } satisfies FollowInput;

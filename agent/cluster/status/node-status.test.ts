@@ -33,7 +33,7 @@ describe("corosync's running configuration", () => {
       nodeId: 1,
       members: [],
     } as unknown as CorosyncStatus["quorum"],
-    running: { configVersion: 2, ...times, configuredNodes: [], memberConfigVersions: [], links: [] },
+    running: { configVersion: 2, ...times, configuredNodes: [], links: [] },
   });
   const times = ({ corosync }: ClusterNodeStatus) => [corosync?.tokenMilliseconds, corosync?.consensusMilliseconds];
   const slow = { tokenMilliseconds: 10_650, consensusMilliseconds: 12_780 };
@@ -107,7 +107,7 @@ describe("the links", () => {
   const seen = (members: number[], quorate: boolean, ...up: Record<number, boolean>[]) => {
     const links = up.map((peers, number) => ({
       number,
-      peers: Object.entries(peers).map(([nodeId, connected]) => ({ nodeId: Number(nodeId), connected, downCount: 0 })),
+      peers: Object.entries(peers).map(([nodeId, connected]) => ({ nodeId: Number(nodeId), connected })),
     }));
     const { linksUp, conditions } = report({
       names: new Map([[3, "n3"]]),
@@ -118,7 +118,7 @@ describe("the links", () => {
           quorate,
           members: members.map((nodeId) => ({ nodeId })),
         } as unknown as CorosyncStatus["quorum"],
-        running: { configVersion: 2, configuredNodes: [], memberConfigVersions: [], links },
+        running: { configVersion: 2, configuredNodes: [], links },
       },
     });
     const healthy = conditions?.find(({ type }) => type === "LinksHealthy");
@@ -169,7 +169,7 @@ describe("the links", () => {
 
 test("a node without links is healthy only if it has no configured peer", () => {
   const healthy = (configuredNodes: number[]) => {
-    const running = { configuredNodes, memberConfigVersions: [], links: [] };
+    const running = { configuredNodes, links: [] };
     const corosync = { quorum: { state: "Running", quorate: true, members: [] }, running };
     return report({ corosync }).conditions?.find(({ type }) => type === "LinksHealthy")?.status;
   };
@@ -181,11 +181,10 @@ test("a link reports its unreachable and its slow peers", () => {
     nodeId,
     connected: true,
     latencyMicroseconds,
-    downCount: 0,
   });
-  const peers = [peer(2, 3400), peer(3, 7600), { nodeId: 4, connected: false, downCount: 1 }];
+  const peers = [peer(2, 3400), peer(3, 7600), { nodeId: 4, connected: false }];
   const quorum = { state: "Running", quorate: true, members: [] } as unknown as CorosyncStatus["quorum"];
-  const running = { configuredNodes: [], memberConfigVersions: [], links: [{ number: 0, peers }] };
+  const running = { configuredNodes: [], links: [{ number: 0, peers }] };
   const said = { unreachedNodeIds: [4], slowPeers: [{ nodeId: 3, milliseconds: 8 }] };
   assert.deepEqual(report({ corosync: { quorum, running } }).linkStatus, [
     { number: 0, peersUp: 2, peersTotal: 3, ...said },

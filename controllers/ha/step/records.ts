@@ -39,10 +39,6 @@ export class Records {
     return named(this.#before, id);
   }
 
-  has(id: string): boolean {
-    return this.get(id) !== undefined;
-  }
-
   /** Replaces the state of a known guest. Use `add` for a new one. */
   set(id: string, record: GuestRecord): void {
     this.#changed.set(id, record);
