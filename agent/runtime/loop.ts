@@ -41,11 +41,9 @@ function nextTick(clock: Clock, pauseMs: number, signal: AbortSignal): Promise<u
   const now = clock.elapsedMs();
   const left = untilTick(now, pauseMs);
   const end = Math.round(now + left);
-  const shared = timers.get(signal) ?? new Map<number, Promise<unknown>>();
+  const shared = timers.getOrInsertComputed(signal, () => new Map<number, Promise<unknown>>());
   const forget = () => shared.delete(end);
-  const timer = shared.get(end) ?? clock.sleep(left, signal).then(forget, forget);
-  timers.set(signal, shared.set(end, timer));
-  return timer;
+  return shared.getOrInsertComputed(end, () => clock.sleep(left, signal).then(forget, forget));
 }
 
 function untilTick(now: number, pauseMs: number): number {

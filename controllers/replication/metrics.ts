@@ -22,8 +22,7 @@ export function showCopies(jobs: ShownJobs): () => void {
 const late = new WeakMap<ReplicationJob, { readonly from: number | undefined }>();
 
 function lateSeconds(job: ReplicationJob, nowSeconds: number): number | undefined {
-  const known = late.get(job) ?? { from: lateFrom(job, nowSeconds * 1000) };
-  late.set(job, known);
+  const known = late.getOrInsertComputed(job, () => ({ from: lateFrom(job, nowSeconds * 1000) }));
   return known.from === undefined ? undefined : Math.max(0, nowSeconds - known.from);
 }
 

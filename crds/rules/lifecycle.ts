@@ -119,9 +119,7 @@ export function withoutHa({ guest }: AnyResource): WithoutHa | undefined {
 const implicit = new WeakMap<Guest, AnyResource>();
 
 export function implicitResource(guest: Guest): AnyResource {
-  const known = implicit.get(guest) ?? resourceFor(guest);
-  implicit.set(guest, known);
-  return known;
+  return implicit.getOrInsertComputed(guest, () => resourceFor(guest));
 }
 
 function resourceFor(guest: Guest): AnyResource {

@@ -1,3 +1,4 @@
+import { once } from "node:events";
 import type { Server } from "node:http";
 import type { AddressInfo, Socket } from "node:net";
 import { Counter, collectDefaultMetrics, Gauge, Histogram, Registry } from "prom-client";
@@ -101,13 +102,7 @@ export async function serveHealth(options: HealthServerOptions): Promise<HealthS
   server.requestTimeout = 10_000;
   server.setTimeout(CONNECTION_IDLES_MS);
   limitConnections(server);
-  await new Promise<void>((resolve, reject) => {
-    server.once("error", reject);
-    server.listen(options.port, options.host, () => {
-      server.off("error", reject);
-      resolve();
-    });
-  });
+  await once(server.listen(options.port, options.host), "listening");
   return { port: (server.address() as AddressInfo).port, close: () => closed(server) };
 }
 

@@ -58,8 +58,7 @@ export class ObjectStore<T extends KubeObject> {
     const isSame = known?.object.metadata.resourceVersion === object.metadata.resourceVersion;
     if (known !== undefined && isSame && !wentBack) return false;
     if ("managedFields" in object.metadata) delete object.metadata.managedFields;
-    const space = this.#spaces.get(spaceOf(key)) ?? new Map<string, StoredObject<T>>();
-    this.#spaces.set(spaceOf(key), space);
+    const space = this.#spaces.getOrInsertComputed(spaceOf(key), () => new Map<string, StoredObject<T>>());
     space.set(key, { object: deepFreeze(object), changedAtMs: nowMs });
     this.#forgetLists(spaceOf(key));
     if (known === undefined) this.#size += 1;

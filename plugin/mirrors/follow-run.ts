@@ -85,8 +85,7 @@ function lastingObstacles(): (object: GuestMirror | Mirror) => Outcome | undefin
     const { reason = "", message } = findCondition(object, "Ready") ?? {};
     if (!OBSTACLES.test(reason)) return undefined;
     const key = `${object.metadata.uid} ${reason}`;
-    const since = sinceMs.get(key) ?? clock.elapsedMs();
-    sinceMs.set(key, since);
+    const since = sinceMs.getOrInsertComputed(key, () => clock.elapsedMs());
     return clock.elapsedMs() - since < OBSTACLE_LASTS_MS
       ? undefined
       : { succeeded: false, text: `${reason}: ${message}` };

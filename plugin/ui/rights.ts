@@ -42,8 +42,7 @@ export class Rights {
     for (const [key, { atMs }] of this.#answers) if (nowMs - atMs > KEPT_MS) this.#answers.delete(key);
     const answers = rights.map((right) => {
       const key = JSON.stringify(right);
-      const known = this.#answers.get(key) ?? { atMs: nowMs, allowed: this.#ask(right, key) };
-      this.#answers.set(key, known);
+      const known = this.#answers.getOrInsertComputed(key, () => ({ atMs: nowMs, allowed: this.#ask(right, key) }));
       return known.allowed;
     });
     return (await Promise.all(answers)).every(Boolean);

@@ -191,9 +191,7 @@ export class Disks {
 
   pool(node: string, storage = STORAGE): Pool {
     const key = storage === STORAGE ? node : `${node} ${storage}`;
-    const pool = this.#pools.get(key) ?? new Pool(node, storage, this.#context);
-    this.#pools.set(key, pool);
-    return pool;
+    return this.#pools.getOrInsertComputed(key, () => new Pool(node, storage, this.#context));
   }
 
   poolsOf(node: string): Pool[] {

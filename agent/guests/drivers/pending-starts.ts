@@ -12,8 +12,7 @@ export class PendingStarts {
     const isRoutine = ON_THE_WAY.has(findCondition({ status }, "Ready")?.reason);
     if (!isRoutine || !NOT_RUNNING.has(guest.status?.state) || status.run?.number !== guest.status?.run?.number)
       return false;
-    const since = this.#since.get(guest.metadata.name) ?? now;
-    this.#since.set(guest.metadata.name, since);
+    const since = this.#since.getOrInsert(guest.metadata.name, now);
     return now - since < ROUTINE_WAIT_MS;
   }
 

@@ -76,8 +76,7 @@ export class HostUnits {
       asked.flatMap((unit, i) => {
         const block = blocks[i];
         if (block === undefined) return [];
-        const status = parsed.get(block) ?? statusOf(block, unit);
-        parsed.set(block, status);
+        const status = parsed.getOrInsertComputed(block, () => statusOf(block, unit));
         if (status === undefined) return [];
         return [[unit, queued.includes(block) ? { ...status, active: "activating", isQueued: true } : status] as const];
       }),

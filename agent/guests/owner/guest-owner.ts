@@ -386,8 +386,7 @@ export class GuestOwner {
   async #reassignDisks(guest: Guest): Promise<void> {
     const { log, guestRecords, storages } = this.#options;
     const { name } = guest.metadata;
-    const fingerprint = this.#fingerprints.get(guest) ?? adoptionFingerprint(guest);
-    this.#fingerprints.set(guest, fingerprint);
+    const fingerprint = this.#fingerprints.getOrInsertComputed(guest, () => adoptionFingerprint(guest));
     if (!this.#adoptions.isDue(name, fingerprint)) return;
     const task = this.#adoptions.start(name, fingerprint, async () => {
       await guestRecords.adopted(guest);

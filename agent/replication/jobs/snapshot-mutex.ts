@@ -12,10 +12,8 @@ export class SnapshotMutex {
   readonly #mutex = new KeyedMutex();
 
   static of(host: Host, vmid: number): SnapshotMutex {
-    const ofHost = SnapshotMutex.#all.get(host) ?? new Map<number, SnapshotMutex>();
-    const snapshotMutex = ofHost.get(vmid) ?? new SnapshotMutex();
-    SnapshotMutex.#all.set(host, ofHost.set(vmid, snapshotMutex));
-    return snapshotMutex;
+    const ofHost = SnapshotMutex.#all.getOrInsertComputed(host, () => new Map());
+    return ofHost.getOrInsertComputed(vmid, () => new SnapshotMutex());
   }
 
   take<T>(work: () => Promise<T>): Promise<T> {

@@ -144,9 +144,8 @@ export async function hasContentOf(
   const later = state.versions.slice(at + 1);
   if (later.every(({ writtenBytes }) => writtenBytes !== undefined))
     return later.every(({ writtenBytes }) => writtenBytes === 0);
-  const known = compared.get(host) ?? new RecentMap<string, string>();
+  const known = compared.getOrInsertComputed(host, () => new RecentMap());
   const [key, pair] = [`${job} ${volumeName(state.id)}`, `${snapshot.id} ${newest.id}`];
-  compared.set(host, known);
   if (known.get(key) !== pair && (await storage?.isSame?.(state.id, snapshot, newest)) !== true) return false;
   known.set(key, pair);
   return true;

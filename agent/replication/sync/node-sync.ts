@@ -158,8 +158,7 @@ export class NodeSync {
     for (const name of new Set([...names, ...this.#sources.keys()])) {
       this.#sources.get(name)?.applyJob();
       if (busy.has(`source ${name}`)) continue;
-      const source = this.#sources.get(name) ?? new Source(this.#parts, this.#mechanics, name);
-      this.#sources.set(name, source);
+      const source = this.#sources.getOrInsertComputed(name, () => new Source(this.#parts, this.#mechanics, name));
       const session = sessions.find(({ guest }) => guest === name);
       this.#start(`source ${name}`, () => source.reconcile(session, held.includes(name), signal), signal);
       if (!names.has(name) && !source.mayBeStamped) this.#sources.delete(name);

@@ -18,8 +18,7 @@ export async function restamp(
   change: (stamp: Stamp | undefined) => Stamp | undefined,
   cluster?: Cluster,
 ): Promise<void> {
-  const mutex = mutexes.get(storages) ?? new KeyedMutex();
-  mutexes.set(storages, mutex);
+  const mutex = mutexes.getOrInsertComputed(storages, () => new KeyedMutex());
   await mapSettled(volumes, (ref) =>
     mutex.run(volumeName(ref), async () => {
       const driver = requireDriver(storages, ref, cluster);

@@ -230,8 +230,7 @@ export class Inventory {
     const local = (caches.cluster()?.spec.storages ?? []).flatMap(({ name }) => {
       const driver = storages.of(name);
       if (driver === undefined || driver.shared) return [];
-      const observer = this.#observers.get(name) ?? new StorageObserver(name, clock);
-      this.#observers.set(name, observer);
+      const observer = this.#observers.getOrInsertComputed(name, () => new StorageObserver(name, clock));
       return [{ name, driver, observer }];
     });
     for (const [storage, { state, freeBytes }] of this.#observers) {

@@ -86,9 +86,7 @@ export class Freezes {
   /** Sends a thaw, or joins the one in progress, because QEMU serves only one guest agent connection at a time. */
   #thawing(key: GuestKey): Promise<void> {
     const id = guestId(key);
-    const thaw = this.#thaws.get(id) ?? this.#sendThaw(key).finally(() => this.#thaws.delete(id));
-    this.#thaws.set(id, thaw);
-    return thaw;
+    return this.#thaws.getOrInsertComputed(id, () => this.#sendThaw(key).finally(() => this.#thaws.delete(id)));
   }
 
   async #sendThaw(key: GuestKey): Promise<void> {

@@ -26,8 +26,7 @@ export class HostLimits {
   /** Applies a running guest's CPU weight, and the bandwidth limits of its `taps`. @returns the first failure */
   async apply(guest: Limited, taps: readonly Tap[]): Promise<GuestFault | undefined> {
     const host = this.#host;
-    const applied = this.#applied.get(guestId(guest)) ?? new Map<string, string>();
-    this.#applied.set(guestId(guest), applied);
+    const applied = this.#applied.getOrInsertComputed(guestId(guest), () => new Map<string, string>());
     let fault: GuestFault | undefined;
     const set = async (what: string, value: string, work: () => Promise<void>) => {
       if (applied.get(what) === value) return;

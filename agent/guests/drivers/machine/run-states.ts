@@ -92,8 +92,7 @@ export class RunStates {
   ): Promise<GuestStatus> {
     const { host, clock } = this.#parts;
     const id = guestId(key);
-    const pending = this.#pending.get(id) ?? ask().finally(() => this.#pending.delete(id));
-    this.#pending.set(id, pending);
+    const pending = this.#pending.getOrInsertComputed(id, () => ask().finally(() => this.#pending.delete(id)));
     try {
       return await answerWithin(clock, ANSWER_WITHIN_MS, `QEMU of ${id}`, pending);
     } catch (error) {

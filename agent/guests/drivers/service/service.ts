@@ -186,8 +186,7 @@ export class ServiceDriver implements GuestDriver {
   #stuck(unit: string, { isQueued }: UnitStatus): GuestFault | undefined {
     if (!isQueued) return void this.#queuedSince.delete(unit);
     const now = this.#clock.elapsedMs();
-    const since = this.#queuedSince.get(unit) ?? now;
-    this.#queuedSince.set(unit, since);
+    const since = this.#queuedSince.getOrInsert(unit, now);
     if (now - since < START_WITHIN_MS) return undefined;
     return { reason: UNIT_FAILED, message: `${unit} waits for another unit; see systemctl list-jobs` };
   }

@@ -150,8 +150,7 @@ export class BtrfsVolume {
 
   /** Updates `volume.json` under the volume's lock, and removes unlisted snapshots. @throws QuorateError DataMissing */
   change(next: (record: VolumeRecord) => VolumeRecord | Promise<VolumeRecord>): Promise<void> {
-    const mutex = BtrfsVolume.#mutex.get(this.#btrfs.host) ?? new KeyedMutex();
-    BtrfsVolume.#mutex.set(this.#btrfs.host, mutex);
+    const mutex = BtrfsVolume.#mutex.getOrInsertComputed(this.#btrfs.host, () => new KeyedMutex());
     return mutex.run(this.path, async () => {
       const before = await this.require();
       await this.#sweep(before);

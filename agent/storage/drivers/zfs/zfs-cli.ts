@@ -94,9 +94,7 @@ export class ZfsCli {
   }
 
   static of(host: Host): ZfsCli {
-    const zfs = ZfsCli.#all.get(host) ?? new ZfsCli(host);
-    ZfsCli.#all.set(host, zfs);
-    return zfs;
+    return ZfsCli.#all.getOrInsertComputed(host, () => new ZfsCli(host));
   }
 
   change(...args: string[]): Promise<void> {
