@@ -1,6 +1,7 @@
 /** Finds the networks that suit corosync links, and each host's address in them. Pure. */
 import ipaddr from "ipaddr.js";
 import type { AddressDetails, HostCheck } from "../../agent/cluster/host-check/index.ts";
+import { lacksSubnet } from "../../lib/networks.ts";
 
 export type Hosts = ReadonlyMap<string, HostCheck>;
 
@@ -8,19 +9,24 @@ export type Hosts = ReadonlyMap<string, HostCheck>;
 export function sharedNetworks(hosts: Hosts): { networks: string[]; leftOut: string[] } {
   const all = new Set([...hosts.values()].flatMap(detailsOf).map(({ address }) => networkOf(address)));
   const rank = (network: string) =>
-    [isSingle(network), network.includes(":"), endsOf(hosts, network).some(({ expires }) => expires), network].join();
+    [
+      lacksSubnet(network),
+      network.includes(":"),
+      endsOf(hosts, network).some(({ expires }) => expires),
+      network,
+    ].join();
   // Silently ignore a network that only one of several hosts has, such as that host's pod subnet.
   const candidates = [...all].filter((network) =>
-    isSingle(network) ? hosts.size === 1 : endsOf(hosts, network).length >= Math.min(2, hosts.size),
+    lacksSubnet(network) ? hosts.size === 1 : endsOf(hosts, network).length >= Math.min(2, hosts.size),
   );
   const networks: string[] = [];
   const leftOut: string[] = [];
   for (const network of candidates.sort((a, b) => rank(a).localeCompare(rank(b), "en", { numeric: true }))) {
-    const present = endsOf(hosts, network).filter(({ address }) => isSingle(address) === isSingle(network));
+    const present = endsOf(hosts, network).filter(({ address }) => lacksSubnet(address) === lacksSubnet(network));
     const absent = [...hosts.keys()].find((name) => !present.some(({ host }) => host === name));
     const flaw = absent === undefined ? flawOf(hosts, network, networks) : `${absent} has no address of its own in it`;
     if (flaw === undefined) networks.push(network);
-    else if (!isSingle(network)) leftOut.push(`${network} is left out: ${flaw}`);
+    else if (!lacksSubnet(network)) leftOut.push(`${network} is left out: ${flaw}`);
   }
   return { networks, leftOut };
 }
@@ -58,7 +64,7 @@ export function ownAddresses(hosts: Hosts, network: string): Map<string, Address
   const holders = Map.groupBy(inside, ({ ip }) => ip);
   const own = inside.filter(({ host, ip }) => holders.get(ip)?.every((each) => each.host === host));
   const rank = ({ address, cards, isDown, isSecondary, expires }: AddressDetails) =>
-    [cards?.length === 0, isDown, isSingle(address), isSecondary, expires].map(Boolean).join();
+    [cards?.length === 0, isDown, lacksSubnet(address), isSecondary, expires].map(Boolean).join();
   const best = (all: AddressDetails[]) => Map.groupBy(all, rank).get(all.map(rank).sort()[0] ?? "") ?? [];
   return new Map([...Map.groupBy(own, ({ host }) => host)].map(([host, all]) => [host, best(all)]));
 }
@@ -72,11 +78,6 @@ export function addressesIn(addresses: readonly string[], network: string): stri
 
 function detailsOf({ addresses, addressDetails }: HostCheck): readonly AddressDetails[] {
   return addressDetails ?? addresses.map((address) => ({ address }));
-}
-
-/** Whether the prefix covers one address, as kube-vip's and keepalived's virtual addresses do by default. */
-function isSingle(cidr: string): boolean {
-  return cidr.endsWith(cidr.includes(":") ? "/128" : "/32");
 }
 
 function networkOf(address: string): string {

@@ -1,5 +1,5 @@
-import { type Command, InvalidArgumentError, Option } from "commander";
-import { clock, withConnection } from "../shared/command-line.ts";
+import { type Command, Option } from "commander";
+import { clock, portOf, withConnection } from "../shared/command-line.ts";
 import { durationOf, objectName } from "../shared/connection.ts";
 import { examples } from "../shared/help.ts";
 import { type ExecOptions, execIn } from "./exec.ts";
@@ -53,9 +53,4 @@ export function addConsoles(top: Command): void {
         process.exitCode = await execIn({ ...connection, clock, signal }, name, command, options);
       }),
     );
-}
-
-function portOf(text: string): number {
-  if (/^\d{1,5}$/.test(text) && Number(text) <= 65_535) return Number(text);
-  throw new InvalidArgumentError("use a number up to 65535.");
 }

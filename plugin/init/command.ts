@@ -1,5 +1,4 @@
 /** `kubectl quorate init`: creates a cluster from the hosts that run agents, and waits for quorum. */
-import { createInterface } from "node:readline/promises";
 import { type Command, Option } from "commander";
 import type { HostCheck } from "../../agent/cluster/host-check/index.ts";
 import {
@@ -23,6 +22,7 @@ import {
   show,
   withConnection,
 } from "../shared/command-line.ts";
+import { confirm } from "../shared/confirm.ts";
 import type { Connection, ConnectionFlags } from "../shared/connection.ts";
 import { usageError } from "../shared/failures.ts";
 import { AS_PLUGIN } from "../shared/field-manager.ts";
@@ -70,7 +70,8 @@ export function addInit(top: Command): void {
       if (flags.dryRun) return printProblem(`After applying these objects, run: ${label}`);
       const cluster = await unfinishedCluster(connection, answers);
       if (cluster) printProblem(`note: Cluster ${cluster.metadata.name} exists, and is left as it is`);
-      if (!flags.yes) await confirm(`Create these objects, and assign ${names.join(", ")} to this cluster?`);
+      if (!flags.yes)
+        await confirm(`Create these objects, and assign ${names.join(", ")} to this cluster?`, "nothing was created");
       await create(connection, objects, cluster !== undefined);
       if (flags.wait) await waitForQuorum(connection, flags);
       print(`cluster ${connection.namespace} ${flags.wait ? `is ready, with ${names.join(", ")}` : "created"}\n`);
@@ -108,13 +109,6 @@ async function unfinishedCluster({ client, namespace }: Connection, hosts: Reado
   const conflict = conflictOf(namespace, hosts, cluster, nodes);
   if (conflict !== undefined) throw usageError(conflict);
   return cluster;
-}
-
-async function confirm(question: string): Promise<void> {
-  if (!process.stdin.isTTY) throw usageError("nothing was created: there is no terminal to confirm at; add --yes");
-  using terminal = createInterface({ input: process.stdin, output: process.stderr });
-  if (!/^y(es)?$/i.test((await terminal.question(`${question} [y/N] `)).trim()))
-    throw new QuorateError("Aborted", "nothing was created");
 }
 
 /**

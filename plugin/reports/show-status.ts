@@ -1,7 +1,7 @@
 import { isInFuture } from "../../crds/index.ts";
 import { ageOf, duration, until } from "../shared/age.ts";
 import { type Palette, paintOfState, type Style } from "../shared/palette.ts";
-import { type Cell, table } from "../shared/table.ts";
+import { type Cell, table, titled } from "../shared/table.ts";
 import { SHUTDOWN_COMPLETE } from "./attention.ts";
 import { mirrorTable, peerTable } from "./show-mirrors.ts";
 import type { ClusterReport, GuestReport, JobReport, NodeReport, ProblemReport, StatusReport } from "./status.ts";
@@ -17,19 +17,15 @@ export function showStatus(status: StatusReport, nowMs: number, style: Style, is
   const sections = [
     warning === undefined ? "" : style.colours.bad(`WARNING: ${warning}`),
     clusterFacts(cluster, style),
-    section("nodes", nodeTable(nodes, nowMs, style), style),
-    section("guests", guestTable(guests, nowMs, style), style),
-    section("replication", jobTable(replicationJobs, nowMs, style), style),
-    section("peers", peerTable(peers, nowMs, style), style),
-    section("mirrors", mirrorTable(mirrors, nowMs, style), style),
+    titled("nodes", nodeTable(nodes, nowMs, style), style),
+    titled("guests", guestTable(guests, nowMs, style), style),
+    titled("replication", jobTable(replicationJobs, nowMs, style), style),
+    titled("peers", peerTable(peers, nowMs, style), style),
+    titled("mirrors", mirrorTable(mirrors, nowMs, style), style),
     // A shutdown causes lost agents and a lost quorum, which need no repair.
-    cluster.shutdown !== undefined ? "" : section("problems", problemLines(problems, style), style),
+    cluster.shutdown !== undefined ? "" : titled("problems", problemLines(problems, style), style),
   ];
   return `${sections.filter((text) => text !== "").join("\n\n")}\n`;
-}
-
-function section(title: string, body: string, { colours }: Style): string {
-  return body === "" ? "" : `${colours.strong(title.toUpperCase())}\n${body}`;
 }
 
 function clusterFacts(cluster: ClusterReport, { colours }: Style): string {

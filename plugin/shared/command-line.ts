@@ -32,6 +32,11 @@ export function oneOf<T extends string>(...choices: readonly T[]): (value: strin
   };
 }
 
+export function portOf(text: string): number {
+  if (/^\d{1,5}$/.test(text) && Number(text) <= 65_535) return Number(text);
+  throw new InvalidArgumentError("use a number up to 65535.");
+}
+
 type Output = "json" | "yaml" | "wide";
 
 /** The `--output` flag. Without it, commands print human-readable tables. */

@@ -63,3 +63,8 @@ function cut(cell: Cell, space: number): Cell {
   const shorten = (text: string) => (text.length <= space ? text : `${text.slice(0, space - 1)}…`);
   return typeof cell === "string" ? shorten(cell) : { ...cell, text: shorten(cell.text) };
 }
+
+/** A section of a report under its title, or nothing if it is empty. */
+export function titled(title: string, body: string, { colours }: Style): string {
+  return body === "" ? "" : `${colours.strong(title.toUpperCase())}\n${body}`;
+}

@@ -1,10 +1,8 @@
-import { createInterface } from "node:readline/promises";
 import { type Command, InvalidArgumentError } from "commander";
 import { isShutdownLimit, SHUTDOWN_SECONDS } from "../../crds/index.ts";
-import { QuorateError } from "../../lib/errors.ts";
 import { print, withConnection } from "../shared/command-line.ts";
+import { confirm } from "../shared/confirm.ts";
 import { type Connection, durationOf } from "../shared/connection.ts";
-import { usageError } from "../shared/failures.ts";
 import { examples } from "../shared/help.ts";
 import { addWaitFlags, type WaitFlags, waiterOf } from "../shared/waiting.ts";
 import { describePlan, planShutdown, requestShutdown } from "./shutdown.ts";
@@ -35,16 +33,11 @@ function secondsOf(text: string): number {
 async function shutDown(at: Connection, { within, yes, dryRun, timeout }: Flags): Promise<void> {
   print(describePlan(await planShutdown(at, within)));
   if (dryRun) return;
-  if (!yes) await confirm();
+  if (!yes)
+    await confirm(
+      "This cannot be cancelled, and Quorate cannot power the hosts on. Continue?",
+      "nothing was shut down",
+    );
   // Plan again: a host may have booted while the question was open.
   print(`${await requestShutdown(at, await planShutdown(at, within), waiterOf({ timeout }))}\n`);
-}
-
-async function confirm(): Promise<void> {
-  if (!process.stdin.isTTY) throw usageError("nothing was shut down: there is no terminal to confirm at; add --yes");
-  using terminal = createInterface({ input: process.stdin, output: process.stderr });
-  const answer = await terminal.question(
-    "This cannot be cancelled, and Quorate cannot power the hosts on. Continue? [y/N] ",
-  );
-  if (!/^y(es)?$/i.test(answer.trim())) throw new QuorateError("Aborted", "nothing was shut down");
 }

@@ -1,5 +1,5 @@
-import { type Command, InvalidArgumentError } from "commander";
-import { print, withConnection } from "../shared/command-line.ts";
+import type { Command } from "commander";
+import { portOf, print, withConnection } from "../shared/command-line.ts";
 import type { Connection, ConnectionFlags } from "../shared/connection.ts";
 import { examples } from "../shared/help.ts";
 
@@ -16,9 +16,4 @@ export function addUi(top: Command): void {
     .addHelpText("after", examples("ui -n lab --port 8080"))
     .option("--port <number>", "the port on 127.0.0.1 [a free one]", portOf)
     .action(withConnection(run));
-}
-
-function portOf(text: string): number {
-  if (/^\d{1,5}$/.test(text) && Number(text) <= 65_535) return Number(text);
-  throw new InvalidArgumentError("use a number up to 65535.");
 }

@@ -2,7 +2,7 @@ import { isBad } from "../../crds/index.ts";
 import { ageOf } from "../shared/age.ts";
 import type { Style } from "../shared/palette.ts";
 import { type Palette, paintOfState } from "../shared/palette.ts";
-import { table } from "../shared/table.ts";
+import { table, titled } from "../shared/table.ts";
 import type { CommandFacts, GuestFacts, HAFacts, WhyReport } from "./report.ts";
 
 /** Formats the output of `kubectl quorate why`: why a guest is on its node and in its state, and where it could run. */
@@ -19,10 +19,6 @@ export function explainResource(report: WhyReport, nowMs: number, style: Style):
     titled("latest warnings", warningTable(ha, nowMs, style), style),
   ];
   return `${parts.filter((part) => part !== "").join("\n\n")}\n`;
-}
-
-function titled(title: string, body: string, { colours }: Style): string {
-  return body === "" ? "" : `${colours.strong(title.toUpperCase())}\n${body}`;
 }
 
 function headline({ name, namespace, guest }: WhyReport, ha: HAFacts, nowMs: number, colours: Palette): string {
