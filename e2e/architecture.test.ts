@@ -75,7 +75,7 @@ describe("the architecture rules", () => {
         only: [
           /^crds\//,
           /^lib\/kube\/index\.ts$/,
-          /^lib\/(errors|memo|named|timestamp)\.ts$/,
+          /^lib\/(errors|json|memo|named|timestamp)\.ts$/,
           /^lib\/schedule\/index\.ts$/,
           /^node:(fs|path|util)$/,
           /^(js-yaml|json-schema-to-typescript)$/,
@@ -87,7 +87,7 @@ describe("the architecture rules", () => {
         only: [
           /^lib\/kube\//,
           /^crds\/index\.ts$/,
-          /^lib\/(backoff|errors|clock|live-set|log|named|recent-map|remote-clock|text|timestamp)\.ts$/,
+          /^lib\/(backoff|errors|clock|json|live-set|log|named|recent-map|remote-clock|text|timestamp)\.ts$/,
           /^node:/,
           /^(@kubernetes\/client-node|js-yaml|prom-client|ws)$/,
         ],
@@ -124,7 +124,7 @@ describe("the architecture rules", () => {
         only: [
           /^controllers\/(?!relay\/)/,
           /^(crds|lib\/kube|lib\/corosync\/(conf|key))\/index\.ts$/,
-          /^lib\/(backoff|errors|clock|live-set|log|memo|named|networks|remote-clock|schedule\/index|trust-roots|without-undefined)\.ts$/,
+          /^lib\/(backoff|errors|clock|json|live-set|log|memo|named|networks|remote-clock|schedule\/index|trust-roots|without-undefined)\.ts$/,
           /^node:/,
           /^(@peculiar\/x509|asn1js|ipaddr\.js|pkijs|reflect-metadata)$/,
         ],
@@ -135,7 +135,7 @@ describe("the architecture rules", () => {
         only: [
           /^agent\/(?!keeper\/)/,
           /^(crds|lib\/kube|agent\/keeper|controllers\/relay|lib\/corosync\/(conf|key))\/index\.ts$/,
-          /^lib\/(errors|clock|log|memo|named|networks|recent-map|remote-clock|text|trust-roots|without-undefined)\.ts$/,
+          /^lib\/(errors|clock|json|log|memo|named|networks|recent-map|remote-clock|text|trust-roots|without-undefined)\.ts$/,
           /^node:/,
           /^(@peculiar\/x509|ajv|execa|fast-xml-parser|koffi|reflect-metadata)$/,
         ],

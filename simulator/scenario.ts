@@ -2,6 +2,7 @@
 
 import { readFileSync } from "node:fs";
 import { QuorateError } from "../lib/errors.ts";
+import { isRecord } from "../lib/json.ts";
 import { decodeText } from "../lib/text.ts";
 import { CHOICES, checkScenario, checkService } from "./scenario-schema.ts";
 
@@ -218,7 +219,7 @@ export function parseScenario(raw: Json, source = "this"): Scenario {
       isolation: choice(policy, "isolation"),
       scheduler: choice(policy, "scheduler"),
       placeOnStart: policy.place_on_start === true,
-      ...(isObject(rebalance) ? { autoRebalance: parseRebalance(rebalance) } : {}),
+      ...(isRecord(rebalance) ? { autoRebalance: parseRebalance(rebalance) } : {}),
     },
     defined: mapValues(object(stats.static), (usage) => ({
       cpu: number(usage.maxcpu, 4),
@@ -228,7 +229,7 @@ export function parseScenario(raw: Json, source = "this"): Scenario {
       cpu: number(usage.cpu, 2),
       memory: number(usage.mem, 2 * GIB),
     })),
-    ...(isObject(initial) ? { initialState: initial as unknown as InitialState } : {}),
+    ...(isRecord(initial) ? { initialState: initial as unknown as InitialState } : {}),
     cluster: {
       tokenMilliseconds: number(cluster.token_milliseconds, 3000),
       watchdogTimeoutSeconds: number(cluster.watchdog_seconds, 10),
@@ -303,13 +304,13 @@ export function parseService(service: Json): ScenarioService {
     volumes: number(service.volumes, 0),
     writes_every: number(service.writes_every, 1),
     jobs: mapValues(object(service.jobs), (job) => job),
-    ...(isObject(service.policy) ? { policy: service.policy } : {}),
-    ...(isObject(service.mirror) ? { mirror: service.mirror } : {}),
+    ...(isRecord(service.policy) ? { policy: service.policy } : {}),
+    ...(isRecord(service.mirror) ? { mirror: service.mirror } : {}),
     ...(typeof service.start_order === "number" ? { start_order: service.start_order } : {}),
     ...(typeof service.max_data_age === "number" ? { max_data_age: service.max_data_age } : {}),
     ...(typeof service.group === "string" ? { group: service.group } : {}),
     ...(typeof service.lock === "string" ? { lock: service.lock } : {}),
-    ...(isObject(service.failure_model) ? { failure_model: service.failure_model as unknown as FailureModel } : {}),
+    ...(isRecord(service.failure_model) ? { failure_model: service.failure_model as unknown as FailureModel } : {}),
   };
 }
 
@@ -363,12 +364,8 @@ export function failureModel(id: string, given: FailureModel | undefined): Failu
     ...(node > 0 ? { only_on_node: `node${node}` } : {}),
   };
 }
-
-function isObject(value: unknown): value is Json {
-  return typeof value === "object" && value !== null && !Array.isArray(value);
-}
 function object(value: unknown): Json {
-  return isObject(value) ? value : {};
+  return isRecord(value) ? value : {};
 }
 function number(value: unknown, fallback: number): number {
   const parsed = typeof value === "string" && value.trim() !== "" ? Number(value) : value;

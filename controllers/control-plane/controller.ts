@@ -1,7 +1,7 @@
-import { CLUSTER_UID, CLUSTERS, MANAGERS, theCluster } from "../../crds/index.ts";
+import { CLUSTERS, MANAGERS } from "../../crds/index.ts";
 import { applyStatus, identityOf, type KubeApi, rfc3339 } from "../../lib/kube/index.ts";
 import { conditionsOf, ownStatusDiffers } from "../conditions.ts";
-import { type CacheSnapshot, type Controller, type Moment, NOTHING, type Plan } from "../runtime/index.ts";
+import { type CacheSnapshot, type Controller, clusterOf, type Moment, NOTHING, type Plan } from "../runtime/index.ts";
 import { type ControlPlaneNode, readControlPlane } from "./nodes.ts";
 import { REDUNDANT, redundancyOf } from "./redundancy.ts";
 
@@ -33,7 +33,7 @@ export function controlPlaneController(client: Pick<KubeApi, "list" | "readText"
 }
 
 function planControlPlane(snapshot: CacheSnapshot, now: Moment, { controlPlane }: Partial<Facts>): Plan<never, Facts> {
-  const cluster = theCluster(snapshot.clusters, snapshot.config?.data?.[CLUSTER_UID]);
+  const cluster = clusterOf(snapshot);
   if (cluster === undefined) return { work: NOTHING };
   if (controlPlane === undefined) return { needs: ["controlPlane"] };
   const hosts = snapshot.nodes.map(({ metadata }) => metadata.name);

@@ -1,6 +1,5 @@
 /** One run of a FailoverTest (a drill): chooses its node, builds the guest's clone, and judges the result. Pure. */
 import {
-  CLUSTER_UID,
   CONSOLE_PRINTED,
   CONSOLE_TEXT_ANNOTATION,
   cloneSpec,
@@ -15,11 +14,11 @@ import {
   placedSpec,
   REQUEST_ANNOTATION,
   type RunningDrill,
-  theCluster,
   type Written,
   withoutReferences,
 } from "../../crds/index.ts";
 import type { CacheSnapshot } from "../runtime/index.ts";
+import { clusterOf } from "../runtime/index.ts";
 
 export type Verdict = Pick<EndedDrill, "outcome" | "reason" | "message">;
 
@@ -71,7 +70,7 @@ export function nodeFor(
     if (nodeName !== undefined) return { nodeName };
     return failed("NoCopy", `"${spec.guestName}" has no complete copy on ${where}; see its GuestMirror`);
   }
-  const cluster = theCluster(snapshot.clusters, snapshot.config?.data?.[CLUSTER_UID]);
+  const cluster = clusterOf(snapshot);
   const names = online.filter((name) => name !== guest.status?.nodeName && name === (spec.nodeName ?? name));
   const data = cluster && dataByNode(guest, names, { cluster, inventories: snapshot.inventories, wallMs });
   const [best] = [...(data ?? [])]

@@ -1,6 +1,5 @@
 import {
   ADOPT_ANNOTATION,
-  CLUSTER_UID,
   type Cluster,
   type ClusterNode,
   chosenNodeOf,
@@ -8,17 +7,16 @@ import {
   GUESTS,
   type Guest,
   HA_RESOURCES,
-  isAdopted,
   isJustCreated,
   MANAGERS,
   PROVISIONED_ANNOTATION,
-  theCluster,
 } from "../../crds/index.ts";
 import { type KubeApi, LEASES, patch, rfc3339 } from "../../lib/kube/index.ts";
 import { type AssignedStatus, bind } from "../binding.ts";
 import { conditionWrite } from "../conditions.ts";
 import { withAwaitedResources } from "../policies/index.ts";
 import {
+  adoptedClusterOf,
   apart,
   attempt,
   type CacheSnapshot,
@@ -77,9 +75,9 @@ export function planGuests(
   { wallMs }: Pick<Moment, "wallMs">,
   { present }: Partial<GuestsFacts>,
 ): Plan<never, GuestsFacts> {
-  const cluster = theCluster(snapshot.clusters, snapshot.config?.data?.[CLUSTER_UID]);
+  const cluster = adoptedClusterOf(snapshot);
   // Place no guest until the Cluster has adopted its hosts. If it was recreated, guests may already exist on them.
-  if (cluster === undefined || !isAdopted(cluster)) return { work: NOTHING };
+  if (cluster === undefined) return { work: NOTHING };
   const alive = [...snapshot.agents()].flatMap(([node, { liveness }]) => (liveness.state === "Alive" ? [node] : []));
   const now = { ...snapshot, ...present, cluster, wallMs, alive: new Set(alive) };
   const verdicts = decidePlaces({ ...now, resources: withAwaitedResources(now) });

@@ -1,6 +1,7 @@
 /** Computes a Guest's spec fields from its GuestTemplate and `spec.template.overrides`. Pure. */
 import { isDeepStrictEqual } from "node:util";
 import { TEMPLATE_FIELDS } from "../../crds/index.ts";
+import { isRecord } from "../../lib/json.ts";
 
 type Fields = Readonly<Record<string, unknown>>;
 
@@ -18,8 +19,8 @@ export function templateFields(spec: object): Fields {
 export function overridden(base: Fields, overrides: object = {}): Fields {
   const merged = Object.entries(overrides).map(([name, value]) => {
     const before = base[name];
-    if (isFields(value) && isFields(before) && !REFERENCES.includes(name)) return [name, overridden(before, value)];
-    if (!Array.isArray(value) || !Array.isArray(before) || !before.every(isFields) || name === "idMap")
+    if (isRecord(value) && isRecord(before) && !REFERENCES.includes(name)) return [name, overridden(before, value)];
+    if (!Array.isArray(value) || !Array.isArray(before) || !before.every(isRecord) || name === "idMap")
       return [name, value];
     const named = (list: readonly Fields[], item: Fields) => list.find((each) => each.name === item.name);
     const added = value.filter((item) => named(before, item) === undefined);
@@ -33,7 +34,7 @@ export function difference(before: Fields, after: Fields): Fields {
   const changes = Object.keys({ ...before, ...after }).flatMap((name) => {
     const [old, value = null] = [before[name], after[name]];
     if (isDeepStrictEqual(old, value)) return [];
-    return [[name, isFields(old) && isFields(value) ? difference(old, value) : value]];
+    return [[name, isRecord(old) && isRecord(value) ? difference(old, value) : value]];
   });
   return Object.fromEntries(changes);
 }
@@ -59,9 +60,5 @@ export function rememberedSpec(record: string | undefined, name: string, present
 }
 
 function cloudInitOf({ machine }: Fields): Fields | undefined {
-  return isFields(machine) && isFields(machine.cloudInit) ? machine.cloudInit : undefined;
-}
-
-function isFields(value: unknown): value is Fields {
-  return typeof value === "object" && value !== null && !Array.isArray(value);
+  return isRecord(machine) && isRecord(machine.cloudInit) ? machine.cloudInit : undefined;
 }

@@ -1,7 +1,6 @@
 /** Copies each GuestTemplate into the Guests that use it, so that no other component reads templates. */
 import {
   awaitsTemplate,
-  CLUSTER_UID,
   type Cluster,
   GUEST_TEMPLATES,
   GUESTS,
@@ -10,15 +9,16 @@ import {
   type GuestTemplate,
   isAdopted,
   MANAGERS,
-  theCluster,
 } from "../../crds/index.ts";
 import { applyStatus, identityOf, patch, rfc3339, type Write } from "../../lib/kube/index.ts";
 import type { NotPlaced } from "../binding.ts";
 import { conditionsOf, conditionWrite, ownStatusDiffers } from "../conditions.ts";
 import {
+  adoptedClusterOf,
   apart,
   type CacheSnapshot,
   type Controller,
+  clusterOrSuccessorOf,
   ifRefused,
   NOTHING,
   recordEvent,
@@ -50,9 +50,8 @@ export function templatesController(): Controller<never, Record<never, never>> {
     plan: (snapshot, _, { wallMs }) => {
       const wall = rfc3339(wallMs);
       // A Cluster that has yet to adopt its hosts counts too: it can adopt only Guests with a complete spec.
-      const owner = theCluster(snapshot.clusters, snapshot.config?.data?.[CLUSTER_UID]);
-      const cluster = owner ?? theCluster(snapshot.clusters, undefined);
-      const hasHosts = owner !== undefined && isAdopted(owner);
+      const cluster = clusterOrSuccessorOf(snapshot);
+      const hasHosts = adoptedClusterOf(snapshot) !== undefined;
       const guests = snapshot.guests.filter(({ metadata, spec }) => spec.template && !metadata.deletionTimestamp);
       const work = apart(
         ...guests.map((guest) => (awaitsTemplate(guest) ? complete(guest, hasHosts, snapshot, wall) : override(guest))),

@@ -1,20 +1,25 @@
 /** Explains in their conditions why HA objects are ignored: their Cluster is missing, or controls no hosts yet. */
 import {
-  CLUSTER_UID,
   type Cluster,
   findCondition,
   HA_GROUPS,
   HA_RESOURCES,
   HA_RULES,
   type HAResource,
-  isAdopted,
   MANAGERS,
   MIGRATIONS,
-  theCluster,
 } from "../../crds/index.ts";
 import { type ResourceType, rfc3339 } from "../../lib/kube/index.ts";
 import { type Conditioned, conditionWrite, type Finding } from "../conditions.ts";
-import { apart, type CacheSnapshot, type Controller, type Moment, type Plan } from "../runtime/index.ts";
+import {
+  adoptedClusterOf,
+  apart,
+  type CacheSnapshot,
+  type Controller,
+  clusterOrSuccessorOf,
+  type Moment,
+  type Plan,
+} from "../runtime/index.ts";
 import { FRESH } from "./freshness.ts";
 import { awaitsAgent, initialReadyWrite } from "./guest-status.ts";
 import { isEnded } from "./migrations.ts";
@@ -43,10 +48,9 @@ export function planUnattended(
   _: undefined,
   { wallMs }: Pick<Moment, "wallMs">,
 ): Plan<never, Record<never, never>> {
-  const { clusters, config, guests, resources, groups, rules, migrations } = snapshot;
-  const cluster = theCluster(clusters, config?.data?.[CLUSTER_UID]);
-  if (cluster !== undefined && isAdopted(cluster)) return { work: apart() };
-  const ready = unattended(snapshot.namespace, cluster ?? theCluster(clusters, undefined));
+  const { guests, resources, groups, rules, migrations } = snapshot;
+  if (adoptedClusterOf(snapshot) !== undefined) return { work: apart() };
+  const ready = unattended(snapshot.namespace, clusterOrSuccessorOf(snapshot));
   const wall = rfc3339(wallMs);
   const writerFor = <T extends Conditioned>(type: ResourceType<T>, finding = ready) => {
     return (object: T) => conditionWrite(type, object, finding, MANAGERS.ha, wall) ?? [];

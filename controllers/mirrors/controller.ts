@@ -1,21 +1,19 @@
 import {
   BEAT_ANNOTATION,
   byPrecedence,
-  CLUSTER_UID,
   type Cluster,
   GUESTS,
   GUESTS_ANNOTATION,
   type Guest,
-  isAdopted,
   type LeaseBeat,
   MANAGERS,
   nodeLeaseName,
   parseBeat,
   rulesOutRestore,
-  theCluster,
 } from "../../crds/index.ts";
 import { CONFIG_MAPS, ForbiddenError, InvalidError, type KubeApi, LEASES, type Lease } from "../../lib/kube/index.ts";
 import {
+  adoptedClusterOf,
   apart,
   type CacheSnapshot,
   type Controller,
@@ -106,7 +104,7 @@ function planMirrors(
   const { peers, mirrors, guestMirrors, promotions } = snapshot;
   const open = promotions.filter(isOpen);
   if (peers.length + mirrors.length + guestMirrors.length + open.length === 0) return { work: NOTHING };
-  const cluster = clusterOf(snapshot);
+  const cluster = adoptedClusterOf(snapshot);
   if (cluster === undefined) return { work: withoutCluster(guestMirrors), requeueAfterMs: IDLE_MS };
   const needsRoots = peers.length > 0 && now.elapsedMs - (memory?.roots?.atMs ?? -Infinity) >= IDLE_MS;
   const needs = (
@@ -159,11 +157,6 @@ function planWithFacts(
   };
 }
 
-export function clusterOf({ clusters, config }: CacheSnapshot): Cluster | undefined {
-  const cluster = theCluster(clusters, config?.data?.[CLUSTER_UID]);
-  return cluster !== undefined && isAdopted(cluster) ? cluster : undefined;
-}
-
 export function siteOf(
   snapshot: CacheSnapshot,
   cluster: Cluster,
@@ -204,7 +197,7 @@ async function refusedDefinitions(
   now: Moment,
 ): Promise<Map<string, string>> {
   const invalid = new Map<string, string>();
-  const site = siteOf(snapshot, clusterOf(snapshot) as Cluster, now);
+  const site = siteOf(snapshot, adoptedClusterOf(snapshot) as Cluster, now);
   const fresh = snapshot.promotions.filter(({ status }) => status === undefined);
   const isPlanned = new Map(
     fresh.flatMap((one) => namesOf(site, one).map((name) => [name, one.spec.type === "Planned"])),

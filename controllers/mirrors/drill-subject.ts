@@ -1,7 +1,8 @@
 /** Finds the spec and the copies of a mirrored guest, for a FailoverTest at its standby site. Pure. */
 import { API_VERSION, type Finding, type Guest, pastMs } from "../../crds/index.ts";
 import type { CacheSnapshot } from "../runtime/index.ts";
-import { clusterOf, siteOf } from "./controller.ts";
+import { adoptedClusterOf } from "../runtime/index.ts";
+import { siteOf } from "./controller.ts";
 import { definitionOrWhy } from "./promoted-definition.ts";
 import { guestOf } from "./site.ts";
 
@@ -23,7 +24,7 @@ export function standbyCopy(
   const record = snapshot.guestMirrors.find(
     ({ metadata, status }) => metadata.name === name && status?.role === "Standby",
   );
-  const cluster = record && clusterOf(snapshot);
+  const cluster = record && adoptedClusterOf(snapshot);
   if (record === undefined || cluster === undefined) return undefined;
   const site = siteOf(snapshot, cluster, { wallMs });
   if (site.guests.has(name) && guestOf(site, record) === undefined) return undefined;

@@ -20,6 +20,7 @@ import {
   spendReleases,
 } from "../../crds/index.ts";
 import type { QuorateError } from "../../lib/errors.ts";
+import { replacing } from "../../lib/json.ts";
 import { type KubeObject, type Lease, patch, type ResourceType, rfc3339, type Write } from "../../lib/kube/index.ts";
 import { withoutUndefined } from "../../lib/without-undefined.ts";
 import { conditionsOf } from "../conditions.ts";
@@ -41,7 +42,7 @@ import { advance, begin, isOpen, refusedByApi, summary } from "./promotions.ts";
 import { type Given, nextStatus, type PromotionRequest } from "./record.ts";
 import { guestOf, type Site } from "./site.ts";
 import { FINALIZER, peerStatus, planMirror } from "./summaries.ts";
-import { forcedStop, replacing, startRequest } from "./take-over.ts";
+import { forcedStop, startRequest } from "./take-over.ts";
 import { giveVmids, lacksVmid } from "./vmids.ts";
 
 export interface Found {

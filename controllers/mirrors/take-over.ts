@@ -21,6 +21,7 @@ import {
   stateVolumes,
   type Written,
 } from "../../crds/index.ts";
+import { replacing } from "../../lib/json.ts";
 import { create, patch, type Write } from "../../lib/kube/index.ts";
 import { type MirroredDisk, mirroredDisks } from "./disks.ts";
 import { heldOf, type Site } from "./site.ts";
@@ -200,16 +201,4 @@ function haWrites(site: Site, { metadata: { namespace = "", name } }: Guest, def
   const spec =
     ha === undefined || isOfPolicy ? { state } : { maxDataAgeSeconds: null, failoverPolicy: null, ...settings };
   return [patch(HA_RESOURCES, resource.metadata, { metadata: { uid: resource.metadata.uid }, spec }, MANAGERS.mirrors)];
-}
-
-/** The merge patch that turns one value into the other. */
-export function replacing(before: unknown, after: unknown): unknown {
-  if (!isObject(before) || !isObject(after)) return after ?? null;
-  return Object.fromEntries(
-    Object.keys({ ...before, ...after }).map((name) => [name, replacing(before[name], after[name])]),
-  );
-}
-
-function isObject(value: unknown): value is Record<string, unknown> {
-  return typeof value === "object" && value !== null && !Array.isArray(value);
 }

@@ -1,12 +1,10 @@
 import {
-  CLUSTER_UID,
   CLUSTERS,
   type Cluster,
   type Finding,
   MANAGERS,
   RECOVERY_POINTS,
   type RecoveryPoint,
-  theCluster,
 } from "../../crds/index.ts";
 import { classify } from "../../lib/errors.ts";
 import {
@@ -21,7 +19,7 @@ import {
 import type { Logger } from "../../lib/log.ts";
 import { conditionsOf, ownStatusDiffers } from "../conditions.ts";
 import { type AccessController, accessController, account, ruleFor } from "../read-access.ts";
-import { type CacheSnapshot, type Controller, NOTHING, type Work } from "../runtime/index.ts";
+import { type Controller, clusterOrSuccessorOf, NOTHING, type Work } from "../runtime/index.ts";
 import { send } from "./send.ts";
 import { afterDeliveries, type Delivery, type DeliveryError, type State, step } from "./step.ts";
 import { viewOf } from "./view.ts";
@@ -75,7 +73,8 @@ export function notificationsController(parts: Parts): Controller<State, Facts> 
     reads: { clusters: fingerprint },
     gather: {
       next: async (snapshot, now, _known, memory) => {
-        const cluster = clusterOf(snapshot);
+        // A Cluster that does not control its hosts yet has problems to report too.
+        const cluster = clusterOrSuccessorOf(snapshot);
         if (cluster === undefined) return undefined;
         const points = await pointsOf(snapshot.namespace, now.elapsedMs);
         const ages = { caches: cacheAges(), queues: reconcileAges() };
@@ -88,7 +87,7 @@ export function notificationsController(parts: Parts): Controller<State, Facts> 
       },
     },
     plan: (snapshot, _memory, now, { next }) => {
-      const cluster = clusterOf(snapshot);
+      const cluster = clusterOrSuccessorOf(snapshot);
       if (cluster === undefined) return { work: NOTHING };
       if (cluster.spec.notifications === undefined) return { work: statusWrite(cluster, undefined, now.wallMs) };
       if (next === undefined) return { needs: ["next"] };
@@ -127,7 +126,7 @@ export function notificationAccessController(parts: {
     role: (namespace) => ({ namespace, name: MANAGERS.notifications }),
     reads: { clusters: fingerprint },
     grant: (snapshot) => {
-      const { receivers = [], heartbeat } = clusterOf(snapshot)?.spec.notifications ?? {};
+      const { receivers = [], heartbeat } = clusterOrSuccessorOf(snapshot)?.spec.notifications ?? {};
       const secrets = [...receivers, heartbeat].flatMap((each) => each?.secretName ?? []);
       return { rules: ruleFor("secrets", secrets), subjects: [account(parts.releaseNamespace, "quorate-controllers")] };
     },
@@ -140,11 +139,6 @@ export function notificationAccessController(parts: {
 function fingerprint(cluster: Cluster | undefined): string {
   const { metadata, spec, status } = cluster ?? {};
   return spec?.notifications || status?.notifications ? JSON.stringify([metadata?.uid, spec?.notifications]) : "";
-}
-
-/** The namespace's Cluster, even if it does not control its hosts yet, so that its problems are reported too. */
-function clusterOf({ clusters, config }: CacheSnapshot): Cluster | undefined {
-  return theCluster(clusters, config?.data?.[CLUSTER_UID]) ?? theCluster(clusters, undefined);
 }
 
 function statusWrite(cluster: Cluster, state: State | undefined, wallMs: number): Work {

@@ -1,5 +1,4 @@
 import {
-  CLUSTER_UID,
   findCondition,
   HA_POLICIES,
   hasJoinedCluster,
@@ -8,10 +7,18 @@ import {
   type KubeObject,
   placedVolumes,
   REPLICATION_POLICIES,
-  theCluster,
 } from "../../crds/index.ts";
 import { unattended } from "../ha/index.ts";
-import { apart, type CacheSnapshot, type Controller, type Moment, NOTHING, type Plan } from "../runtime/index.ts";
+import {
+  adoptedClusterOf,
+  apart,
+  type CacheSnapshot,
+  type Controller,
+  clusterOrSuccessorOf,
+  type Moment,
+  NOTHING,
+  type Plan,
+} from "../runtime/index.ts";
 import { hasJoined, isOnline } from "./copies.ts";
 import { planHa } from "./ha.ts";
 import { planReplication } from "./replication.ts";
@@ -65,9 +72,9 @@ export function planPolicies(
   const { namespace, clusters, config, replicationPolicies, haPolicies } = snapshot;
   const hasGenerated = snapshot.resources.some(isGenerated) || snapshot.jobs.some(isGenerated);
   if (replicationPolicies.length === 0 && haPolicies.length === 0 && !hasGenerated) return { work: NOTHING };
-  const cluster = theCluster(clusters, config?.data?.[CLUSTER_UID]);
-  if (cluster === undefined || !isAdopted(cluster)) {
-    const findings = [unattended(namespace, cluster ?? theCluster(clusters, undefined))];
+  const cluster = adoptedClusterOf({ clusters, config });
+  if (cluster === undefined) {
+    const findings = [unattended(namespace, clusterOrSuccessorOf({ clusters, config }))];
     return {
       work: apart(
         ...replicationPolicies.map((policy) => statusWork(REPLICATION_POLICIES, policy, {}, findings, wallMs)),

@@ -8,7 +8,6 @@ import {
   type Guest,
   hadDisks,
   MANAGERS,
-  mergePatchOf,
   POLICY_LABEL,
   POLICY_SETTINGS_ANNOTATION,
   type PolicySettings,
@@ -20,6 +19,7 @@ import {
   UNSELECTED_ANNOTATION,
   writtenSettings,
 } from "../../crds/index.ts";
+import { mergePatchOf } from "../../lib/json.ts";
 import { create, type KubeObject, patch, type ResourceType, type Write, type Written } from "../../lib/kube/index.ts";
 import type { Policy } from "./claims.ts";
 

@@ -1,5 +1,4 @@
 import {
-  CLUSTER_UID,
   CLUSTERS,
   type Cluster,
   type ClusterNode,
@@ -13,7 +12,6 @@ import {
   REPLICATION_JOBS,
   type ReplicationJob,
   syncInForce,
-  theCluster,
   twinOf,
   volumesOf,
 } from "../../crds/index.ts";
@@ -25,6 +23,7 @@ import {
   attempt,
   type CacheSnapshot,
   type Controller,
+  clusterOf,
   inOrder,
   inventoryWithoutProgress,
   type Moment,
@@ -156,10 +155,6 @@ function viewsByGuest(view: JobsView): (job: ReplicationJob) => JobsView {
     jobs: jobs.get(guestName) ?? [],
     guests: byVmid.get(byName.get(guestName)?.status?.vmid) ?? [],
   });
-}
-
-function clusterOf({ clusters, config }: CacheSnapshot): Cluster | undefined {
-  return theCluster(clusters, config?.data?.[CLUSTER_UID]);
 }
 
 function reconcileJob(

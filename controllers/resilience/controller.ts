@@ -1,8 +1,9 @@
-import { CLUSTER_UID, CLUSTERS, findCondition, isAdopted, MANAGERS, theCluster } from "../../crds/index.ts";
+import { CLUSTERS, findCondition, MANAGERS } from "../../crds/index.ts";
 import { applyStatus, identityOf, rfc3339 } from "../../lib/kube/index.ts";
 import { conditionsOf, type Finding, ownStatusDiffers } from "../conditions.ts";
 import { type ClusterObjects, onRecord, whatIf } from "../ha/index.ts";
 import {
+  adoptedClusterOf,
   type CacheSnapshot,
   type Controller,
   inventoryWithoutProgress,
@@ -61,9 +62,8 @@ function planResilience(
   last: Memory | undefined,
   now: Moment,
 ): Plan<Memory, Record<never, never>> {
-  const cluster = theCluster(snapshot.clusters, snapshot.config?.data?.[CLUSTER_UID]);
-  if (cluster === undefined || !isAdopted(cluster) || cluster.status?.quorum?.quorate !== true)
-    return { work: NOTHING };
+  const cluster = adoptedClusterOf(snapshot);
+  if (cluster === undefined || cluster.status?.quorum?.quorate !== true) return { work: NOTHING };
   const waitMs = (last?.begun.elapsedMs ?? -Infinity) + AT_MOST_EVERY_MS - now.elapsedMs;
   if (last?.open.length === 0 && waitMs > 0) return { work: NOTHING, memory: last, requeueAfterMs: waitMs };
   const { begun, open } = last?.open.length

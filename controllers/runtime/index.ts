@@ -13,5 +13,5 @@ export {
 export { execute } from "./execute.ts";
 export { inventoryWithoutProgress, jobWithoutProgress, nodeWithoutLoad } from "./fingerprints.ts";
 export { aborted, type Leadership } from "./leadership.ts";
-export type { CacheSnapshot } from "./snapshot.ts";
+export { adoptedClusterOf, type CacheSnapshot, clusterOf, clusterOrSuccessorOf } from "./snapshot.ts";
 export { apart, attempt, carryOut, ifRefused, inOrder, NOTHING, recordEvent, type Work } from "./work.ts";

@@ -1,63 +1,14 @@
-import {
-  type Backup,
-  type BackupPolicy,
-  type BackupStore,
-  type Cluster,
-  type ClusterNode,
-  type ClusterPeer,
-  COROSYNC_CONFIG,
-  type DiskInventory,
-  type FailoverTest,
-  type Guest,
-  type GuestImage,
-  type GuestMirror,
-  type GuestSnapshot,
-  type GuestTemplate,
-  type HAGroup,
-  type HAPolicy,
-  type HAResource,
-  type HARule,
-  type Migration,
-  type Mirror,
-  type Promotion,
-  type ReplicationJob,
-  type ReplicationPolicy,
-  type Restore,
-  type SnapshotPolicy,
-} from "../../crds/index.ts";
-import type { CertificateSigningRequest, ConfigMap, Lease, Namespace } from "../../lib/kube/index.ts";
+import { CLUSTER_UID, type Cluster, COROSYNC_CONFIG, isAdopted, theCluster } from "../../crds/index.ts";
+import type { CertificateSigningRequest, ConfigMap, Namespace } from "../../lib/kube/index.ts";
 import type { AgentReport, LeaseAges } from "./agents.ts";
-import type { ClusterCaches } from "./caches.ts";
+import type { ClusterCaches, Kind, ObjectOf } from "./caches.ts";
+
+type Lists = { readonly [Name in Exclude<Kind, "configMaps" | "namespaces" | "requests">]: readonly ObjectOf<Name>[] };
 
 /** All objects of one namespace, as the watch caches held them at one moment. The objects are frozen. */
-export interface CacheSnapshot {
+export interface CacheSnapshot extends Lists {
   readonly namespace: string;
   readonly self: Namespace | undefined;
-  readonly clusters: readonly Cluster[];
-  readonly nodes: readonly ClusterNode[];
-  readonly guests: readonly Guest[];
-  readonly images: readonly GuestImage[];
-  readonly backupStores: readonly BackupStore[];
-  readonly backupPolicies: readonly BackupPolicy[];
-  readonly backups: readonly Backup[];
-  readonly restores: readonly Restore[];
-  readonly templates: readonly GuestTemplate[];
-  readonly resources: readonly HAResource[];
-  readonly groups: readonly HAGroup[];
-  readonly rules: readonly HARule[];
-  readonly jobs: readonly ReplicationJob[];
-  readonly inventories: readonly DiskInventory[];
-  readonly migrations: readonly Migration[];
-  readonly replicationPolicies: readonly ReplicationPolicy[];
-  readonly haPolicies: readonly HAPolicy[];
-  readonly guestSnapshots: readonly GuestSnapshot[];
-  readonly snapshotPolicies: readonly SnapshotPolicy[];
-  readonly failoverTests: readonly FailoverTest[];
-  readonly peers: readonly ClusterPeer[];
-  readonly mirrors: readonly Mirror[];
-  readonly guestMirrors: readonly GuestMirror[];
-  readonly promotions: readonly Promotion[];
-  readonly leases: readonly Lease[];
   /** Each node's agent state, derived from its Lease with this process's clock. */
   readonly agents: () => ReadonlyMap<string, AgentReport>;
   /** The published corosync configuration. */
@@ -104,4 +55,22 @@ export function snapshotOf(caches: ClusterCaches, ages: LeaseAges, namespace: st
     config: caches.configMaps.get(`${namespace}/${COROSYNC_CONFIG}`),
     request: caches.requests.get(namespace),
   };
+}
+
+type Declared = Pick<CacheSnapshot, "clusters" | "config">;
+
+/** The namespace's Cluster in effect. Undefined if the one that published corosync.conf was deleted. */
+export function clusterOf({ clusters, config }: Declared): Cluster | undefined {
+  return theCluster(clusters, config?.data?.[CLUSTER_UID]);
+}
+
+/** The Cluster in effect, once it has adopted its hosts. */
+export function adoptedClusterOf(snapshot: Declared): Cluster | undefined {
+  const cluster = clusterOf(snapshot);
+  return cluster !== undefined && isAdopted(cluster) ? cluster : undefined;
+}
+
+/** The Cluster in effect or, if that was deleted, the one that would succeed it. */
+export function clusterOrSuccessorOf(snapshot: Declared): Cluster | undefined {
+  return clusterOf(snapshot) ?? theCluster(snapshot.clusters, undefined);
 }

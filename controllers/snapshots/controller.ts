@@ -1,5 +1,4 @@
 import {
-  CLUSTER_UID,
   CLUSTERS,
   DATA_REMOVED,
   DATA_UNWANTED,
@@ -10,7 +9,6 @@ import {
   type GuestSnapshot,
   hadDisks,
   MANAGERS,
-  theCluster,
   withoutStandbys,
 } from "../../crds/index.ts";
 import {
@@ -27,6 +25,7 @@ import {
   apart,
   type CacheSnapshot,
   type Controller,
+  clusterOf,
   inOrder,
   NOTHING,
   type Plan,
@@ -173,8 +172,4 @@ function aloneAt({ metadata }: GuestSnapshot): number {
 
 function stays(object: KubeObject | undefined): boolean {
   return object !== undefined && object.metadata.deletionTimestamp === undefined;
-}
-
-function clusterOf({ clusters, config }: CacheSnapshot) {
-  return theCluster(clusters, config?.data?.[CLUSTER_UID]);
 }

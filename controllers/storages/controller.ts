@@ -1,7 +1,14 @@
-import { CLUSTER_UID, CLUSTERS, hadDisks, isAdopted, MANAGERS, STORAGE_IN_USE, theCluster } from "../../crds/index.ts";
+import { CLUSTERS, hadDisks, MANAGERS, STORAGE_IN_USE } from "../../crds/index.ts";
 import { applyStatus, identityOf, rfc3339 } from "../../lib/kube/index.ts";
 import { ownStatusDiffers } from "../conditions.ts";
-import { type CacheSnapshot, type Controller, type Moment, NOTHING, type Plan } from "../runtime/index.ts";
+import {
+  adoptedClusterOf,
+  type CacheSnapshot,
+  type Controller,
+  type Moment,
+  NOTHING,
+  type Plan,
+} from "../runtime/index.ts";
 import { storagesOf, storagesStatus } from "./storages.ts";
 
 /** Lists the storages in use in `Cluster.status`, so that CRD validation can reject removing or relocating them. */
@@ -23,10 +30,10 @@ export function planStorages(
   _: undefined,
   { wallMs }: Pick<Moment, "wallMs">,
 ): Plan<never, Record<never, never>> {
-  const cluster = theCluster(clusters, config?.data?.[CLUSTER_UID]);
+  const cluster = adoptedClusterOf({ clusters, config });
   // Write `status.storages` only once the Cluster has adopted its hosts. The write makes the storages' paths and
   // datasets immutable, and a user who recreated the Cluster may still need to correct them.
-  if (cluster === undefined || !isAdopted(cluster)) return { work: NOTHING };
+  if (cluster === undefined) return { work: NOTHING };
   const status = storagesStatus(cluster, guests.filter(hadDisks), rfc3339(wallMs));
   const isSo = !ownStatusDiffers(cluster.status, status, ["storages"], [STORAGE_IN_USE]);
   return {

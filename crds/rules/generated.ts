@@ -1,5 +1,6 @@
 /** The marks on the HAResources and ReplicationJobs that policies generate. Pure. */
-import { isDeepStrictEqual } from "node:util";
+
+import { isRecord } from "../../lib/json.ts";
 import { POLICY_LABEL, POLICY_SETTINGS_ANNOTATION, REMOVAL_DELAY_ANNOTATION, UNSELECTED_ANNOTATION } from "../names.ts";
 import type { KubeObject } from "../resource.ts";
 import type { HAResource } from "../types.ts";
@@ -23,7 +24,7 @@ export function isIdleAndGenerated(resource: HAResource): boolean {
 export function writtenSettings({ metadata }: Marked): PolicySettings {
   try {
     const written: unknown = JSON.parse(metadata.annotations?.[POLICY_SETTINGS_ANNOTATION] ?? "{}");
-    return isObject(written) ? written : {};
+    return isRecord(written) ? written : {};
   } catch {
     return {};
   }
@@ -33,17 +34,4 @@ export function writtenSettings({ metadata }: Marked): PolicySettings {
 export function removalMsOf({ metadata: { annotations = {} } }: Marked): number {
   const sinceMs = Date.parse(annotations[UNSELECTED_ANNOTATION] ?? "");
   return sinceMs + Number.parseInt(annotations[REMOVAL_DELAY_ANNOTATION] ?? "", 10) * 1000;
-}
-
-/** The merge patch that turns one value into the other. */
-export function mergePatchOf(from: unknown, to: unknown): unknown {
-  if (to === undefined) return null;
-  if (!isObject(from) || !isObject(to)) return to;
-  const names = [...new Set([...Object.keys(from), ...Object.keys(to)])];
-  const differing = names.filter((name) => !isDeepStrictEqual(from[name], to[name]));
-  return Object.fromEntries(differing.map((name) => [name, mergePatchOf(from[name], to[name])]));
-}
-
-function isObject(value: unknown): value is PolicySettings {
-  return typeof value === "object" && value !== null && !Array.isArray(value);
 }

@@ -1,10 +1,11 @@
 /** What policies are about to remove, and where generated jobs differ from their policies. Pure. */
 import { isDeepStrictEqual } from "node:util";
+import { mergePatchOf } from "../../lib/json.ts";
 import { rfc3339 } from "../../lib/timestamp.ts";
 import type { Finding } from "../conditions.ts";
 import { POLICY_LABEL, POLICY_SETTINGS_ANNOTATION, RETENTION_CHANGE_ANNOTATION } from "../names.ts";
 import type { Cluster, Guest, GuestMirror, HAResource, ReplicationJob, ReplicationPolicy } from "../types.ts";
-import { isGenerated, mergePatchOf, type PolicySettings, removalMsOf, writtenSettings } from "./generated.ts";
+import { isGenerated, type PolicySettings, removalMsOf, writtenSettings } from "./generated.ts";
 import { policiesOf } from "./policies.ts";
 import { retentionNotice } from "./retention-delay.ts";
 

@@ -1,6 +1,7 @@
 import type { WebSocket } from "ws";
 import { type Clock, systemClock } from "../clock.ts";
 import { QuorateError } from "../errors.ts";
+import { isRecord } from "../json.ts";
 import { type Logger, processLog } from "../log.ts";
 import { NotFoundError, UnreachableError } from "./api-errors.ts";
 import { ApiServers, type ServerMemory } from "./api-servers.ts";
@@ -435,10 +436,8 @@ function bodyOf(type: ResourceType, object: object): string {
  * server turns it into `null`, which fails validation. Omitting the object clears those fields without an error.
  */
 function withoutEmptyObjects<T extends object>(object: T): T {
-  const isObject = (value: unknown): value is object =>
-    typeof value === "object" && value !== null && !Array.isArray(value);
   const kept = Object.entries(object)
-    .map(([name, value]) => [name, isObject(value) ? withoutEmptyObjects(value) : value] as const)
-    .filter(([, value]) => !isObject(value) || Object.keys(value).length > 0);
+    .map(([name, value]) => [name, isRecord(value) ? withoutEmptyObjects(value) : value] as const)
+    .filter(([, value]) => !isRecord(value) || Object.keys(value).length > 0);
   return Object.fromEntries(kept) as T;
 }

@@ -15,6 +15,7 @@ import {
   type ResourceType,
 } from "../../crds/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
+import { mergePatchOf } from "../../lib/json.ts";
 import type { KubeObject } from "../../lib/kube/index.ts";
 import { type AttachFlags, attachSnapshot } from "../attach/index.ts";
 import { duration } from "../shared/age.ts";
@@ -183,15 +184,6 @@ function withAddressesOf(present: GuestSpec, earlier: GuestSpec): GuestSpec {
  */
 function hardwareOf({ machine, container, resources, readinessProbe }: GuestSpec): object {
   return { machine: machine && { ...machine, stateGeneration: undefined }, container, resources, readinessProbe };
-}
-
-/** The JSON merge patch from one value to the other. */
-function mergePatchOf(from: unknown, to: unknown): unknown {
-  const isMap = (value: unknown): value is Record<string, unknown> =>
-    typeof value === "object" && !!value && !Array.isArray(value);
-  if (!isMap(from) || !isMap(to)) return to ?? null;
-  const changed = Object.keys({ ...from, ...to }).filter((key) => !isDeepStrictEqual(from[key], to[key]));
-  return Object.fromEntries(changed.map((key) => [key, mergePatchOf(from[key], to[key])]));
 }
 
 /**

@@ -1,5 +1,6 @@
 /** Replaces the field names of earlier releases in an object with the current ones. Pure. */
 import { FORMER_NAMES, type FormerName, keepsName, placeOf } from "../../crds/index.ts";
+import { isRecord } from "../../lib/json.ts";
 
 export type Data = Record<string, unknown>;
 export type Path = readonly (string | number)[];
@@ -13,13 +14,9 @@ export interface Edit {
   readonly value?: string;
 }
 
-export function isData(value: unknown): value is Data {
-  return typeof value === "object" && value !== null && !Array.isArray(value);
-}
-
 /** The edits that replace the former field names in a manifest or List. Objects of other API groups get none. */
 export function editsOf(object: unknown): Edit[] {
-  if (!isData(object)) return [];
+  if (!isRecord(object)) return [];
   if (Array.isArray(object.items)) {
     const below = (edit: Edit, index: number) => ({ ...edit, path: ["items", index, ...edit.path] });
     return object.items.flatMap((item, index) => editsOf(item).map((edit) => below(edit, index)));
@@ -51,7 +48,7 @@ export function renamedOwnership(kind: string, fields: Data): Data {
   for (const former of formersOf(kind)) {
     const { parent, was } = placeOf(former);
     const step = (found: Data[], name: string) =>
-      found.flatMap((at) => (name === "[]" ? Object.values(at) : [at[`f:${name}`]])).filter(isData);
+      found.flatMap((at) => (name === "[]" ? Object.values(at) : [at[`f:${name}`]])).filter(isRecord);
     for (const holder of parent.reduce(step, [copy])) {
       const owned = holder[`f:${was}`];
       delete holder[`f:${was}`];
@@ -66,8 +63,8 @@ function formersOf(kind: unknown): readonly FormerName[] {
 }
 
 function holders(at: unknown, [step, ...rest]: readonly string[], path: Path): [Data, Path][] {
-  if (step === undefined) return isData(at) ? [[at, path]] : [];
-  if (step !== "[]") return isData(at) ? holders(at[step], rest, [...path, step]) : [];
+  if (step === undefined) return isRecord(at) ? [[at, path]] : [];
+  if (step !== "[]") return isRecord(at) ? holders(at[step], rest, [...path, step]) : [];
   return Array.isArray(at) ? at.flatMap((entry, index) => holders(entry, rest, [...path, index])) : [];
 }
 

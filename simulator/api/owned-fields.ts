@@ -3,6 +3,8 @@
  * Inputs are never mutated, and a result shares their unchanged parts.
  */
 
+import { isRecord } from "../../lib/json.ts";
+
 /** A set of owned fields: `true` for a whole value, or else its owned subfields. List map items are named `[keys]`. */
 export type Fields = true | { readonly [field: string]: Fields };
 
@@ -57,9 +59,9 @@ export function merged(
   const keys = Array.isArray(applied) ? listKeys(field) : undefined;
   const now = keys === undefined ? (before as Values | undefined) : byName(before, keys);
   const next = keys === undefined ? (applied as Values) : byName(applied, keys);
-  if (!isObject(now) && Object.keys(wanted).length === 0) return before;
-  const result: Values = isObject(now) ? { ...now } : {};
-  let changes = !isObject(now);
+  if (!isRecord(now) && Object.keys(wanted).length === 0) return before;
+  const result: Values = isRecord(now) ? { ...now } : {};
+  let changes = !isRecord(now);
   const set = (name: string, value: unknown) => {
     if (value === result[name] && name in result) return;
     changes = true;
@@ -85,7 +87,7 @@ function without(value: unknown, gone: Fields, others: readonly Fields[], keep: 
   if (gone === true) return others.length > 0 ? value : undefined;
   const keys = Array.isArray(value) ? keysOfElement(Object.keys(gone)[0] ?? "") : undefined;
   const now = keys === undefined ? value : byName(value, keys);
-  if (!isObject(now)) return undefined;
+  if (!isRecord(now)) return undefined;
   const left = { ...now };
   for (const name in gone) {
     if (keep.includes(name)) continue;
@@ -175,10 +177,6 @@ function below(others: readonly Fields[], name: string): readonly Fields[] {
     const own = fields === true ? true : fields[name];
     return own === undefined ? [] : [own];
   });
-}
-
-function isObject(value: unknown): value is Values {
-  return typeof value === "object" && value !== null && !Array.isArray(value);
 }
 
 function elementName(item: Values, keys: readonly string[]): string {

@@ -1,4 +1,6 @@
 /** Pure helpers of the simulated API server, for selectors, preconditions, patches and errors. */
+
+import { isRecord } from "../../lib/json.ts";
 import {
   type Applied,
   ConflictError,
@@ -131,7 +133,7 @@ export function isSameButStatus(before: Stored, after: Stored): boolean {
 /** Applies a JSON merge patch (RFC 7386). */
 export function patched(target: unknown, patch: unknown): unknown {
   if (typeof patch !== "object" || patch === null || Array.isArray(patch)) return patch;
-  const base = typeof target === "object" && target !== null && !Array.isArray(target) ? target : {};
+  const base = isRecord(target) ? target : {};
   const result: Record<string, unknown> = { ...(base as Record<string, unknown>) };
   for (const [key, value] of Object.entries(patch)) {
     if (value === null) delete result[key];
