@@ -251,7 +251,6 @@ function observerParts(wiring: Wiring, { drivers, machineEvents, guestRecords, s
     renewedAt: lrm.renewedAt,
     onChange: lrm.onChange,
     areInDoubt: () => !barrier.isOpen,
-    skippedRun: () => ledger.skippedRun,
     moveReports,
     drivers,
     guestRecords,

@@ -243,7 +243,6 @@ export {
   stateOn,
   UNKNOWN_TIME,
   type UsableData,
-  unseenRuns,
 } from "./rules/newest-data.ts";
 export {
   BEAT_ANNOTATION,

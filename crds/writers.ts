@@ -192,7 +192,7 @@ export const WRITERS: readonly Writer[] = [
     sets: [
       annotation(PROVISIONED_ANNOTATION),
       annotation(ADOPT_ANNOTATION),
-      ...status("adoptedFrom", "lastNodeName", "run", "historyTime", "fork", "volumes"),
+      ...status("adoptedFrom", "lastNodeName", "run", "historyTime", "volumes"),
       ...conditions("Ready", "VmidUnique"),
     ],
   },

@@ -240,7 +240,8 @@ export class ClusterCrm {
     }
     const facts = { objects, view, wallMs, settled: this.#isSettled(now) };
     this.#migrations.recordFailures(view, before);
-    const result = crmStep(before, this.#migrations.steer({ ...facts, state: before }), now, DEFAULT_CRM_PARAMETERS);
+    const steered = before.storeWentBack ? view : this.#migrations.steer({ ...facts, state: before });
+    const result = crmStep(before, steered, now, DEFAULT_CRM_PARAMETERS);
     const context = this.#context(objects, view, leadership, now);
     const moment = { elapsedMs: now, wallMs };
     const { restMs, check } = this.#plannedRest(objects, result, view, moment, leadership);
@@ -271,8 +272,8 @@ export class ClusterCrm {
       this.#beside.start(() => writesBeside(objects, result, context, moment), signal);
     }
     const after = { ...facts, state: result.state };
-    // The cached Migrations lack the withdrawal.
-    const moves = wentBack ? [] : this.#migrations.writes(after, result.refused);
+    // Migrations wait at the barrier. When it rises, the cached ones also lack their withdrawal.
+    const moves = storeWentBack ? [] : this.#migrations.writes(after, result.refused);
     isWritten = (await tryWrites(this.#options, moves, signal)) && isWritten;
     this.#proofs.start(() => this.#proofWrites(objects, result.state, view), signal);
     if (wentBack) {

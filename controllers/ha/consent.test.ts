@@ -33,28 +33,6 @@ test("a guest that would lose too much waits for its node or for a person's cons
   assert.deepEqual(world.failures, []);
 });
 
-test("a failover chooses no copy until the controllers have ordered the guest's two histories", async () => {
-  const world = new CrmWorld({ server: memoryServer(), namespace: "fork", nodes: ["n1", "n2", "n3"] });
-  await world.start();
-  await world.guest("web", "n1");
-  await world.copy("web", "n3", 0);
-  world.annotations.set("n1", RUNS);
-  const { metadata } = await world.get(GUESTS, "web");
-  const record = (status) =>
-    world.client.mergePatch(GUESTS, metadata, { status }, { fieldManager: "test", subresource: "status" });
-  const state = async () => (await world.get(HA_RESOURCES, "web")).status.state;
-  await record({ lastNodeName: "n1", run: { number: 2 }, historyTime: "2026-01-02T00:00:00Z" });
-  const run = { number: 5, nodeName: "n2", historyTime: "2026-01-01T00:00:00Z" };
-  world.annotations.set("n2", { [LEDGER_ANNOTATION]: JSON.stringify([{ uid: metadata.uid, run }]) });
-  await world.pass(12);
-  world.membership(["n2", "n3"]);
-  await world.pass(60);
-  assert.equal(await state(), "Recovery");
-  await record({ run: { number: 6 }, fork: { run: 6, historyTime: "2026-01-02T00:00:00Z" } });
-  await world.pass(5);
-  assert.equal(await state(), "Started");
-});
-
 test("a copy on a node that the group forbids counts only if an allowed node can receive it", async () => {
   const world = new CrmWorld({ server: memoryServer(), namespace: "group", nodes: ["n1", "n2", "n3"] });
   await world.start();

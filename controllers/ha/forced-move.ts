@@ -62,7 +62,7 @@ export function forcedVerdict(migration: Migration, facts: ForceFacts): ForcedVe
   const isBack = record !== undefined && migration.status?.state === "Running";
   if (source !== (migration.status?.sourceNodeName ?? source) || isBack)
     return failed("MoveFailed", `"${name}" went to ${source} meanwhile; see kubectl quorate why ${name}`);
-  if (!settled || !view.quorate || state.storeWentBack !== undefined)
+  if (!settled || !view.quorate)
     return waits("ClusterNotReady", "it begins when the cluster is quorate, and the controllers know what runs");
   return takeFromSource(migration, guest, source, facts);
 }

@@ -305,6 +305,5 @@ function leaseFingerprint(lease: Lease | undefined): string {
 
 export { ClusterCrm } from "./cluster-crm.ts";
 export { lastReportedState } from "./guest-status.ts";
-export { entriesIn } from "./lease-ledgers.ts";
 export { reportsOf } from "./live-moves.ts";
 export { unattended, unattendedController } from "./unattended.ts";

@@ -69,7 +69,7 @@ export class LiveMigrationView {
     // Trust only a live migration whose source is the node that the guest is bound to.
     const sent = reports.find(({ node, source }) => node === source && node === status?.nodeName);
     const isNew = sent !== undefined && sent.guestUid === metadata.uid && !this.#isPast(sent);
-    // A Lease's report of a completed live migration may be outdated after an etcd restore. Ignore the report if the
+    // A Lease's report of a completed live migration may be outdated. Ignore the report if the
     // guest is running on a node other than the migration's target.
     if (!isNew || !this.#isHandedOver(sent) || runsOn.some((node) => node !== sent.target)) return { ...incoming };
     const { source, target, run } = sent;

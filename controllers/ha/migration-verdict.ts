@@ -9,7 +9,6 @@ import {
   type Migration,
   type MigrationStatus,
   manualLockMessage,
-  predatesRestore,
   refusalOfLive,
   resourcesOf,
   whyNotStartable,
@@ -68,8 +67,7 @@ export function verdictOf(migration: Migration, first: Migration, facts: Migrati
 }
 
 function isStuckInRecovery(guest: string, { objects, state, wallMs }: MigrationFacts): boolean {
-  if (named(state.guests, guest)?.state !== "Recovery" || state.storeWentBack || state.disarm !== undefined)
-    return false;
+  if (named(state.guests, guest)?.state !== "Recovery" || state.disarm !== undefined) return false;
   const status = haStatusOf(guest, objects);
   return status?.state === "Recovery" && wallMs - Date.parse(status.lastTransitionTime ?? "") > LONGEST_RECOVERY_MS;
 }
@@ -84,7 +82,7 @@ function progressOf(migration: Migration, first: Migration, facts: MigrationFact
   return unlessDataAreAway(atItsTurn(migration, record, facts), migration, facts);
 }
 
-/** Fails a move that only rebound a stopped guest, whose newest data are on another node, as after an etcd restore. */
+/** Fails a move that only rebound a stopped guest, whose newest data are on a lost node. */
 function unlessDataAreAway(
   verdict: MigrationVerdict,
   { spec, status }: Migration,
@@ -98,13 +96,12 @@ function unlessDataAreAway(
   const isLost = objects.nodes.some(
     (node) => node.metadata.name === last && findCondition(node, "AgentReady")?.status !== "True",
   );
-  // The target may have yet to report data that were just sent, unless no agent has acted since an etcd restore.
-  const isRestored = predatesRestore(objects.cluster, haStatusOf(name, objects)?.result?.completionTime);
-  if (!isRestored && (!isLost || last === status?.sourceNodeName)) return verdict;
+  // The target may have yet to report data that were just sent.
+  if (!isLost || last === status?.sourceNodeName) return verdict;
   if (dataByNode(guest, [target], { ...objects, wallMs }).get(target)?.is === "Newest") return verdict;
   return failed(
     "MoveFailed",
-    `"${name}" belongs to ${target}, but its newest data are on ${last}${isLost ? ", which is lost" : ""}; see kubectl quorate why ${name}`,
+    `"${name}" belongs to ${target}, but its newest data are on ${last}, which is lost; see kubectl quorate why ${name}`,
   );
 }
 

@@ -283,32 +283,29 @@ describe("an impossible migration", () => {
   });
 });
 
-it("a stopped guest has not arrived if its newest data are on a lost node, or were not sent since an etcd restore", () => {
+it("a stopped guest has not arrived if its newest data are on a lost node", () => {
   const migration = {
     metadata: { name: "m" },
     spec: { guestName: "web", targetNodeName: "n2" },
     status: { state: "Running", sourceNodeName: "n1" },
   };
-  const stateWith = (agentReady: string, completionTime?: string) => {
+  const stateWith = (agentReady: string) => {
     const volumes = [{ name: "root", storageName: "tank" }];
     const objects = {
       cluster: {
         spec: { storages: [{ name: "tank", zfs: { pool: "tank" } }] },
-        status: { conditions: [{ type: "StoreWentBack", lastTransitionTime: "2026-01-01T00:01:00Z" }] },
       },
       guests: [
         { metadata: { name: "web" }, spec: { volumes }, status: { nodeName: "n2", lastNodeName: "n3", volumes } },
       ],
       nodes: [{ metadata: { name: "n3" }, status: { conditions: [{ type: "AgentReady", status: agentReady }] } }],
-      resources: [{ metadata: { name: "web" }, spec: {}, status: { result: { completionTime } } }],
+      resources: [{ metadata: { name: "web" }, spec: {}, status: {} }],
       inventories: [],
     };
     const state = { guests: { web: { state: "Stopped", node: "n2", command: {} } } };
     return verdictOf(migration, migration, { objects, state, refused: [], wallMs: 0 }).state;
   };
   assert.deepEqual([stateWith("False"), stateWith("True")], ["Failed", "Succeeded"]);
-  const [beforeRestore, since] = ["2026-01-01T00:00:30Z", "2026-01-01T00:01:30Z"];
-  assert.deepEqual([stateWith("True", beforeRestore), stateWith("True", since)], ["Failed", "Succeeded"]);
 });
 
 it("a Migration fails after three minutes in Recovery, whether or not it has begun", () => {

@@ -3,12 +3,12 @@ import { QuorateError } from "../../lib/errors.ts";
 import type { KubeApi } from "../../lib/kube/index.ts";
 import type { ClusterObjects } from "./objects.ts";
 
-/** The objects in whose statuses the CRM stores its state. It rereads them after a leader change or an etcd restore. */
+/** The objects in whose statuses the CRM stores its state. */
 export type OnRecord = Pick<ClusterObjects, "cluster" | "nodes" | "guests" | "resources">;
 
 /**
  * Reads the objects directly from the API server. Watches lag independently, so the caches can show a state that never
- * existed. After an etcd restore, they may also still show the state before it.
+ * existed.
  * @throws QuorateError ClusterGone
  */
 export async function readOnRecord(

@@ -70,7 +70,7 @@ test("the controllers may withdraw requests, but not request a removal", { skip:
   );
   assert.deepEqual(
     failed.map(({ metadata }) => metadata.name),
-    ["forced", "planned", "in-place"],
+    ["forced", "plain", "planned", "in-place"],
   );
   for (const { status } of await all(SNAPSHOT_POLICIES, BACKUP_POLICIES)) assert.equal(status.observedRetention, "{}");
   for (const { metadata } of await all(REPLICATION_JOBS, HA_RESOURCES)) assert.equal(metadata.annotations, undefined);

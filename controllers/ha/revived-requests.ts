@@ -73,7 +73,7 @@ const REQUESTS: readonly Request[] = [
     ({ status }) => status?.fence?.lastFence?.proof,
     () => NO_PROOF,
   ),
-  request(MIGRATIONS, ha, (migration) => migration.spec.force && !isEnded(migration), failedMigration),
+  request(MIGRATIONS, ha, (migration) => !isEnded(migration), failedMigration),
   request(PROMOTIONS, mirrors, ({ status }) => status?.completionTime === undefined, failedPromotion),
   request(RESTORES, backups, requestsReplacement, failedRestore),
   request(GUEST_SNAPSHOTS, ha, requestsRollback, ({ spec }) =>

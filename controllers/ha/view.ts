@@ -12,10 +12,8 @@ import {
   isJustDeleted,
   isOnDemand,
   jobsByGuest,
-  type LedgerEntry,
   MODE_ANNOTATION,
   manualLock,
-  missingRun,
   mustStop,
   parseRequest,
   resourcesOf,
@@ -32,7 +30,6 @@ import { withoutUndefined } from "../../lib/without-undefined.ts";
 import { nodeWithoutLoad } from "../runtime/index.ts";
 import { complaints } from "./complaints.ts";
 import { type DataPlaces, dataOf } from "./data-loss.ts";
-import { entriesIn } from "./lease-ledgers.ts";
 import { insistsOnLive, LiveMigrationView } from "./live-moves.ts";
 import { type ClusterObjects, leaseOf } from "./objects.ts";
 import { groupsOf, policyOf, rulesOf } from "./placement-view.ts";
@@ -217,7 +214,6 @@ function guestViews(
   );
   const mirrors = new Map(objects.guestMirrors?.map((mirror) => [mirror.metadata.name, mirror]));
   const offers = nodeOffers.get(objects.cluster.spec, objects.nodes.map(nodeWithoutLoad), () => ({}));
-  const entries = Map.groupBy(objects.leases.flatMap(entriesIn), ({ uid }) => uid);
   const views: Record<string, GuestView> = {};
   for (const resource of resourcesOf(objects)) {
     const name = resource.metadata.name;
@@ -237,7 +233,6 @@ function guestViews(
       ...fixed,
       ...dataOf(resource, guest, jobs.get(name) ?? [], places, mirrors.get(name)),
       ...stability(resource, guest, wallMs),
-      ...forkOf(guest, entries.get(guest.metadata.uid ?? "")),
       ...moves.ofGuest(guest, runsOn),
       ...withoutUndefined({ oldestData: fixed.oldestData, measured: measured.get(name), runsOn }),
     };
@@ -253,11 +248,6 @@ function stoppedByMirror({ request: _, ...unheld }: GuestView, { status }: AnyRe
   // Delay the stop of a manually started guest until the CRM records it as Started, or no stop command would be sent.
   const isUnnoticed = isOnDemand(view.withoutHa) && view.running && (status?.state ?? "Stopped") === "Stopped";
   return isUnnoticed ? view : { ...view, withoutHa: "Halted", requested: "Stopped" };
-}
-
-function forkOf(guest: Guest, entries: readonly LedgerEntry[] | undefined): Pick<GuestView, "isForked"> {
-  const [{ fork } = {}, missing] = [guest.status, entries && missingRun(guest, entries)?.fork];
-  return missing && missing.run !== fork?.run ? { isForked: true } : {};
 }
 
 function readiness(guest: Guest): Pick<GuestView, "isUnready" | "isUnreported"> {

@@ -1,5 +1,5 @@
 /**
- * Replaces a ConfigMap that is lost, or older than the hosts' corosync.conf, as after an etcd restore. It publishes the
+ * Replaces a ConfigMap that is lost, or older than the hosts' corosync.conf. It publishes the
  * hosts' own file: any other could change nodes, votes and links in one step, and so end the quorum or create a second.
  * Pure.
  */

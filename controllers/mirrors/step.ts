@@ -23,7 +23,7 @@ export interface RoleState {
 
 export interface Facts {
   readonly peer: PeerStatement | undefined;
-  /** The peer reported its role after this site's last host boot, etcd restore and promotion, so it can be trusted. */
+  /** The peer reported its role after this site's `contactRequest` last changed, so it can be trusted. */
   readonly isFresh: boolean;
   /** No node has a process of the guest, or will start one. */
   readonly isAtRest: boolean;
@@ -68,7 +68,7 @@ export function roleOf(phase: MirrorPhase | undefined): MirrorRole | undefined {
 }
 
 /**
- * Whether both sites are primary in the same epoch, as after an etcd restore or an unplanned promotion at each site. A
+ * Whether both sites are primary in the same epoch, as after an unplanned promotion at each site. A
  * user must choose one.
  */
 export function isTie({ phase, epoch }: Pick<RoleState, "phase" | "epoch">, peer: PeerStatement | undefined): boolean {
@@ -89,7 +89,7 @@ export function step(now: RoleState, facts: Facts): RoleState {
   return change === undefined && isConfirmed(now, facts) ? { ...next, isConfirmed: true } : next;
 }
 
-/** Takes role and epoch from the disks if the GuestMirror's epoch is lower, as after an etcd restore or recreation. */
+/** Takes role and epoch from the disks if the GuestMirror's epoch is lower, as after its recreation. */
 function catchUp(now: RoleState, { peer, volumes, runs, isUnreported, adoptedOn, endedEpoch }: Facts): Change {
   const [newest] = volumes.toSorted(
     (a, b) => (b.epoch ?? 0) - (a.epoch ?? 0) || Number(b.role === "Primary") - Number(a.role === "Primary"),

@@ -31,8 +31,8 @@ function isPromotedOn(site: Site, { spec, status }: GuestMirror, vmid: number): 
 }
 
 /**
- * Whether the vmid is that of the guest's disks at this site or, if it has none, of no other guest's. An etcd restore
- * erases the list of used vmids, and hosts may report their disks only after the allocation.
+ * Whether the vmid is that of the guest's disks at this site or, if it has none, of no other guest's. The list of used
+ * vmids can be lost, and hosts may report their disks only after the allocation.
  */
 function fitsDisks(site: Site, record: GuestMirror, vmid: number): boolean {
   const own = mirroredDisks(site, record);

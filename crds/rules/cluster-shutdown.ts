@@ -4,7 +4,7 @@ import { boundedStopSeconds } from "./lifecycle.ts";
 
 /**
  * Annotation of a Cluster: `<time>/<seconds>/<boot id>,...`. The hosts with these boot ids power off within the seconds
- * after that time. A host that has booted since ignores it, so an etcd restore or a manifest cannot repeat it.
+ * after that time. A host that has booted since ignores it, so an old manifest or backup cannot repeat it.
  */
 export const SHUTDOWN_ANNOTATION = "quorate.dev/shutdown";
 

@@ -5,7 +5,7 @@
 import { rfc3339 } from "../../lib/timestamp.ts";
 import { findCondition } from "../conditions.ts";
 import { STORE_WENT_BACK } from "../names.ts";
-import type { Cluster, Guest, GuestFork, GuestStatus, GuestVolumeStatus } from "../types.ts";
+import type { Cluster, Guest, GuestStatus, GuestVolumeStatus } from "../types.ts";
 import { MAX_UIDS } from "./adoption.ts";
 import { uidsOf } from "./guest-disks.ts";
 import { RELEASE_ANNOTATIONS } from "./mirror-releases.ts";
@@ -29,8 +29,6 @@ export interface LedgerRun {
   readonly nodeName: string;
   /** The Guest's `status.historyTime` in this run. */
   readonly historyTime?: string;
-  /** The Guest's `status.fork`. */
-  readonly fork?: GuestFork;
   /** The storage of each volume, and how often it was moved. */
   readonly moved?: readonly MovedVolume[];
   /** The volumes in the Guest's status. A removed one names the node where its disk stayed. */
@@ -73,45 +71,44 @@ export function releasesOf({ metadata: { annotations = {} } }: Guest): string[] 
 }
 
 /**
- * The latest guest run in the hosts' local records, if an etcd restore erased it, or a storage move within it, from the
- * Guest's status. Entries of earlier Guest UIDs are ignored, because a recreated Guest gets its run number from the disks.
+ * A run that a host remembers, and that the Guest's status does not account for. Within one history, numbers and times
+ * rise together, whatever the clocks do. If they disagree, the guest has run on without a host that knew another history.
+ *
+ * - `Later`: an etcd restore has erased the run, or a storage move within it.
+ * - `Abandoned`: the Guest's own run began afterwards.
+ * - `Rival`: the run began after the Guest's, but is not its successor. That takes a second restore.
  */
-export function missingRun({ metadata, status }: Guest, entries: readonly LedgerEntry[]): LedgerEntry["run"] {
-  const known = status?.run?.number ?? 0;
-  // The number of the Guest's run may have been raised since the move, which leaves its time unchanged.
-  const hasErasedMove = ({ nodeName, historyTime = "", moved = [] }: LedgerRun) =>
-    nodeName === status?.lastNodeName &&
-    moved.some(
-      ({ name, moveCount, movedInRun }) =>
-        (movedInRun === known || historyTime === status.historyTime) &&
-        status.volumes?.some((it) => it.name === name && (it.moveCount ?? 0) < moveCount),
-    );
+export interface Dispute {
+  readonly is: "Later" | "Abandoned" | "Rival";
+  readonly run: LedgerRun;
+}
+
+/** The dispute with the highest run. Entries of earlier UIDs are ignored: a recreated Guest has its run from the disks. */
+export function disputeOf({ metadata, status = {} }: Guest, entries: readonly LedgerEntry[]): Dispute | undefined {
   return entries
-    .flatMap(({ uid, run }) => (uid === metadata.uid && run ? laterHistory(run, status) : []))
-    .filter((run) => run.number > known || hasErasedMove(run))
-    .map((run) => ({ ...run, number: Math.max(run.number, known) }))
-    .sort((a, b) => b.number - a.number)[0];
+    .flatMap(({ uid, run }) => (uid === metadata.uid && run ? run : []))
+    .sort((a, b) => b.number - a.number || movesIn(b) - movesIn(a))
+    .flatMap((run) => {
+      const is = relationOf(run, status);
+      return is === undefined ? [] : { is, run };
+    })[0];
 }
 
-/**
- * An etcd restore that hides a run from all present hosts forks the guest's history, and run numbers do not order the
- * branches. This returns the last run of the later branch, with a number that ranks its disks above the other's.
- * Within one branch, times and numbers increase together, whatever the clocks do.
- */
-function laterHistory(run: LedgerRun, status: Guest["status"]): LedgerRun {
-  const { lastNodeName: nodeName = "", historyTime = "", run: { number = 0 } = {} } = status ?? {};
-  const lead = historyLead(run, status);
-  if (lead > 0 && run.number <= number) return renumbered(run, number + 1);
-  return lead < 0 && run.nodeName !== nodeName ? renumbered({ number, nodeName, historyTime }, run.number + 1) : run;
+function relationOf(run: LedgerRun, status: GuestStatus): Dispute["is"] | undefined {
+  const ahead = run.number - (status.run?.number ?? 0);
+  // Runs that releases before 0.3.0 recorded have no time.
+  const leadMs = Date.parse(run.historyTime ?? "") - Date.parse(status.historyTime ?? "") || 0;
+  if (leadMs < 0) return ahead >= 0 ? "Abandoned" : undefined;
+  if (ahead > 0) return "Later";
+  if (leadMs > 0) return "Rival";
+  const isSameRun = ahead === 0 && run.nodeName === status.lastNodeName;
+  const isErased = ({ name, moveCount }: MovedVolume) =>
+    status.volumes?.some((volume) => volume.name === name && (volume.moveCount ?? 0) < moveCount);
+  return isSameRun && run.volumes && run.moved?.some(isErased) ? "Later" : undefined;
 }
 
-function renumbered(run: LedgerRun, number: number): LedgerRun {
-  return { ...run, number, fork: { run: number, historyTime: run.historyTime ?? "" } };
-}
-
-/** How many ms later than the Guest's the run's history is. NaN unless both have a time. */
-export function historyLead({ historyTime = "" }: LedgerRun, status: Guest["status"]): number {
-  return Date.parse(historyTime) - Date.parse(status?.historyTime ?? "");
+function movesIn({ moved = [] }: LedgerRun): number {
+  return moved.reduce((sum, { moveCount }) => sum + moveCount, 0);
 }
 
 /**
@@ -157,7 +154,7 @@ export function missingSuccessors(guest: Guest, entries: readonly LedgerEntry[])
 
 export function isBehindLedger(guest: Guest, entries: readonly LedgerEntry[]): boolean {
   return (
-    (missingRun(guest, entries) ?? missingSuccessors(guest, entries)[0] ?? missingMirror(guest, entries)) !== undefined
+    (disputeOf(guest, entries) ?? missingSuccessors(guest, entries)[0] ?? missingMirror(guest, entries)) !== undefined
   );
 }
 
@@ -203,7 +200,7 @@ function isEntry(value: unknown): value is LedgerEntry {
 }
 
 function isRun(run: LedgerEntry["run"]): boolean {
-  const { number, nodeName, historyTime, fork, moved = [], volumes = [] } = run ?? {};
+  const { number, nodeName, historyTime, moved = [], volumes = [] } = run ?? {};
   const isMove = (one?: MovedVolume) =>
     isText(one?.storageName, 40) && [one?.moveCount, one?.movedInRun].every(isCount);
   const isPlaced = (one?: PlacedVolume) =>
@@ -211,8 +208,7 @@ function isRun(run: LedgerEntry["run"]): boolean {
   const hasValidVolumes =
     Array.isArray(moved) && moved.every(isMove) && Array.isArray(volumes) && volumes.every(isPlaced);
   const hasValidTime = historyTime === undefined || isTime(historyTime);
-  const hasValidFork = fork === undefined || (isCount(fork?.run) && isTime(fork.historyTime));
-  return isCount(number) && isText(nodeName, 63) && hasValidTime && hasValidFork && hasValidVolumes;
+  return isCount(number) && isText(nodeName, 63) && hasValidTime && hasValidVolumes;
 }
 
 const isText = (value: unknown, longest: number) => typeof value === "string" && value.length <= longest;

@@ -74,7 +74,7 @@ export interface MirroredDefinition {
 
 /**
  * Builds this site's report to the peer about a mirrored guest. Returns undefined while the disks record a higher epoch
- * than the GuestMirror, as after an etcd restore, until the controller has corrected the GuestMirror.
+ * than the GuestMirror, until the controller has corrected the GuestMirror.
  */
 export function statementOf(mirror: GuestMirror, guest: Guest | undefined): Statement | undefined {
   const { role, phase, epoch = 0, request, sent, mirrorName, settings, definition, nodes = [] } = mirror.status ?? {};

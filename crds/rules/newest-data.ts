@@ -281,14 +281,3 @@ export function disksOf(guest: Guest, disks: readonly DiskReport[]): DiskReport[
     ({ uid, role }) => role !== "Branch" && uids.includes(uid),
   );
 }
-
-/**
- * How many run numbers to skip if a user continues without a host, so that the chosen disks outrank any that it has.
- * That host may have skipped too, so the step grows faster than a guest starts, and whoever skips later gets higher
- * numbers. The limit of three days keeps a long outage or a wrong clock from exhausting them.
- * @param absentMs the time since that host was last a member; negative if unknown
- */
-export function unseenRuns(absentMs = -1): number {
-  const longestMs = 3 * 86_400_000;
-  return 1000 + Math.ceil((absentMs < 0 ? longestMs : Math.min(absentMs, longestMs)) / 10_000);
-}

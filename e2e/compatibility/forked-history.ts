@@ -38,7 +38,6 @@ export async function recordFork(lab: Lab, commit: string): Promise<NonNullable<
     await n1.powerOff();
     await lab.controlPlane.saveStore(backup);
   });
-  // The confirmation makes n2 skip run numbers, so the history that will be abandoned has the higher ones.
   const abandoned = await step("on-n2", async () => {
     await n2.powerOn();
     await until("the confirmation", () => east.quorate("confirm-off n1 --yes"));
@@ -60,7 +59,7 @@ export async function recordFork(lab: Lab, commit: string): Promise<NonNullable<
   await until("the fork to be settled", async () => {
     const isSettled = findCondition(await installed.cluster(), STORE_WENT_BACK)?.status === "False";
     const ledgers = await Promise.all([n1, n2].map(ledgerOf));
-    return isSettled && ledgers.every(({ guests }) => guests[0].run.fork);
+    return isSettled && ledgers.every(({ guests }) => guests[0].run.nodeName === "n1");
   });
   const hosts = { n1: await storedOn(n1), n2: await storedOn(n2) };
   return { diverged, renumbered: { objects: await objectsOf([east]), hosts } };

@@ -6,7 +6,7 @@ import { FakeHost } from "../../agent/host/testing/fake-host.ts";
 import { isIncludedIn, SyncCopies } from "../../agent/replication/sync/copies.ts";
 import { asStamp } from "../../agent/storage/drivers/stamp.ts";
 import * as api from "../../crds/index.ts";
-import { missingMirror, missingRun } from "../../crds/rules/ledger.ts";
+import { disputeOf, missingMirror } from "../../crds/rules/ledger.ts";
 import { fixtureOf } from "./fixtures.ts";
 
 const { recovered, hosts, fork } = fixtureOf("bfa8d9cb");
@@ -119,21 +119,17 @@ describe("a history that an etcd restore forked under 0.3.0", () => {
   const { diverged, renumbered } = fork;
   const [before, after] = [diverged, renumbered].map(({ objects }) => named(objects, "Guest", "web1"));
 
-  it("the ledger of the abandoned run raises the later run above it", async () => {
+  it("the ledger's run is abandoned", async () => {
     const entries = await ledgerOf(diverged.hosts.n2);
     assert.ok(entries[0].run.number > before.status.run.number);
-    assert.partialDeepStrictEqual(missingRun(before, entries), {
-      number: after.status.run.number,
-      nodeName: "n1",
-      fork: after.status.fork,
-    });
+    assert.equal(disputeOf(before, entries).is, "Abandoned");
   });
 
   it("once renumbered, both ledgers agree with the Guest", async () => {
     for (const host of Object.values(renumbered.hosts)) {
       const entries = await ledgerOf(host);
       assert.deepEqual(entries[0].run.fork, after.status.fork);
-      assert.equal(missingRun(after, entries), undefined);
+      assert.equal(disputeOf(after, entries), undefined);
     }
   });
 

@@ -213,8 +213,8 @@ export class LeaderElection {
     try {
       const lease = await client.get(LEASES, { namespace, name }, call);
       rival.read(lease);
-      // The Lease seemed expired, but this fresh read may show a live holder: the watch was lagging, another candidate
-      // won, or etcd was restored.
+      // The Lease seemed expired, but this fresh read may show a live holder: the watch was outdated, or another
+      // candidate won.
       if (rival.leftMs() > 0) return false;
       const seen = lease === undefined ? {} : { seen: lease };
       const mayTake = () => lease !== undefined;

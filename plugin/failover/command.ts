@@ -83,7 +83,7 @@ function draw(objects: FailoverObjects, name: string | undefined, options: Forma
   print(`${options.svg}\n`);
 }
 
-/** A guest also fails over without a fence: after its pool fails, or after an etcd restore. */
+/** A guest also fails over without a fence, as after its pool fails. */
 function whyNoTimeline({ resources }: FailoverObjects, name: string | undefined): string {
   const guest = resources.find(
     ({ metadata, status }) => status?.lastFailover && (name ?? metadata.name) === metadata.name,

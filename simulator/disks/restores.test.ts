@@ -49,11 +49,15 @@ function worldOf({ hosts = THREE, guest = DAILY, steps, until, protection = fals
   );
 }
 
-function forgetPresence(disk) {
-  const path = `/var/lib/quorate/ledger/${NAMESPACE}.json`;
-  const { allPresentTime, ...ledger } = JSON.parse(disk.read(path));
-  assert.ok(allPresentTime);
-  disk.write(path, JSON.stringify(ledger));
+/** Applies the remedy of a guest that waits with PlaceUnclear at this second, if it does. */
+function chooseIfAsked(world, second: number, node: string) {
+  world.time.at(second * 1000, () => {
+    const [guest] = world.api.all(GUESTS);
+    if (findCondition(guest, "Ready")?.reason !== "PlaceUnclear") return;
+    change(world, GUESTS, service, {
+      metadata: { annotations: { [ADOPT_ANNOTATION]: adoptOn(guest.metadata.uid, node) } },
+    });
+  });
 }
 
 /** @param planted a defect, and the rule that the same history must break with it */
@@ -64,6 +68,7 @@ async function play(history, planted?: [defect: string, rule: string]) {
     assert.equal(broken.recorder.violation?.kind, planted[1]);
   }
   const world = await worldOf(history);
+  if (history.choice) chooseIfAsked(world, ...history.choice);
   const events = await world.run();
   assert.deepEqual(
     events.filter((event) => event.class === "violation"),
@@ -196,10 +201,8 @@ describe("a guest that has moved since the backup of etcd", () => {
     const HISTORIES = {
       "node2 returns": { steps: RETURNS },
       ...(LONG && {
-        "node2 returns with an equal number": { steps: RETURNS, longApart: PAIR },
         "node2 returns after two starts": {
           steps: { ...RETURNS, 60: want("stopped"), 70: want("started") },
-          longApart: [],
         },
         "another restore erases both": { steps: AGAIN },
         "another restore erases both, and node1 boots last": {
@@ -207,12 +210,11 @@ describe("a guest that has moved since the backup of etcd", () => {
         },
       }),
     };
-    for (const [when, { steps, longApart = ["node2"] }] of Object.entries(HISTORIES))
+    for (const [when, { steps }] of Object.entries(HISTORIES))
       it(`continues from the disks of node1 if ${when}`, async () => {
         const guest = { writes_every: 1, ...DAILY };
-        const world = await worldOf({ hosts: PAIR, guest, steps: { ...IN_TURN, ...steps }, until: 195 });
-        // A host that does not know for how long the other has been away skips the most run numbers.
-        world.time.at(16_000, () => longApart.map((host) => forgetPresence(world.host(host).disk)));
+        const world = await worldOf({ hosts: PAIR, guest, steps: { ...IN_TURN, ...steps }, until: 220 });
+        chooseIfAsked(world, 195, "node1");
         const last = (await world.run()).findLast(({ kind }) => kind === "data.start");
         assert.equal(world.recorder.violation, undefined);
         assert.deepEqual([last.t > 142, last.node, last.record], [true, "node1", last.newest]);
@@ -285,7 +287,8 @@ describe("a guest that has moved since the backup of etcd", () => {
         const { starts } = await play({
           guest,
           steps: { ...OVERRIDDEN, 135: MOVED[20], 137: op, ...again },
-          until: 225,
+          choice: [215, node],
+          until: 245,
         });
         assert.deepEqual([starts.length, starts.at(-1)], [3, [node, 0]]);
       });
@@ -300,7 +303,12 @@ describe("a guest that has moved since the backup of etcd", () => {
           62: ERASED["storage move"][0],
           ...again,
         };
-        const { starts } = await play({ guest: { writes_every: 1, ...DAILY }, steps, until: 200 });
+        const { starts } = await play({
+          guest: { writes_every: 1, ...DAILY },
+          steps,
+          choice: [190, "node1"],
+          until: 220,
+        });
         assert.deepEqual([starts.length, starts.at(-1)], [4, ["node1", 0]]);
       });
 
@@ -317,7 +325,7 @@ describe("a guest that has moved since the backup of etcd", () => {
       });
 
     if (LONG)
-      it("continues from the disks of node1 if a majority had started it there, which skips no numbers", async () => {
+      it("continues from the disks of node1 if a majority had started it there", async () => {
         const steps = { ...OVERRIDDEN, ...HIGHER, ...RETURNS };
         const { starts } = await play({ guest: { writes_every: 1, ...DAILY }, steps, until: 195 });
         assert.deepEqual([starts.map(([node]) => node), starts.at(-1)[1]], [["node2", "node2", "node1", "node1"], 0]);

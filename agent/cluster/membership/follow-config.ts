@@ -63,8 +63,8 @@ function parsed(text: string): unknown {
 }
 
 /**
- * Reads the host's corosync.conf if it is newer than `published`, or is another file of that version, as after an
- * etcd restore. Empty unless Quorate wrote it for this cluster.
+ * Reads the host's corosync.conf if it is newer than `published`, or is another file of that version.
+ * Empty unless Quorate wrote it for this cluster.
  */
 export async function readNewerConf(
   host: Host,

@@ -41,8 +41,6 @@ export interface GuestWatchOptions extends GuestPollOptions, Pick<NodeContext, "
   readonly runOnDisks: (guest: Guest) => number;
   /** Whether the Guests may be outdated. */
   readonly areInDoubt: () => boolean;
-  /** The highest run number that an etcd restore may have erased without this host's knowledge. */
-  readonly skippedRun: () => number;
   /** Whether HA is about to start the guest, or keeps it running. */
   readonly isToStart: (guest: string) => boolean;
   /** Whether the guest has been shutting down for unusually long. */
@@ -153,7 +151,7 @@ export class GuestWatch extends GuestPoll {
     if (this.#options.migrations.has(name))
       throw new QuorateError("Locked", `Guest "${name}" is in a live migration; try again when that has ended`);
     const { run, reservedRun = 0 } = guest.status ?? {};
-    return Math.max(run?.number ?? 0, reservedRun, this.#options.runOnDisks(guest), this.#options.skippedRun()) + 1;
+    return Math.max(run?.number ?? 0, reservedRun, this.#options.runOnDisks(guest)) + 1;
   }
 
   /**
@@ -231,7 +229,7 @@ export class GuestWatch extends GuestPoll {
     try {
       await this.#writeReport(cached).catch(async (error: unknown) => {
         if (!(error instanceof ConflictError)) throw error;
-        // Compute the status again. Repeating it could undo another write, such as a repair after an etcd restore.
+        // Compute the status again. Repeating it could undo another write.
         const current = await client.get(GUESTS, cached.metadata);
         if (current?.metadata.uid === uid && current?.status?.nodeName === node) await this.#writeReport(current);
       });

@@ -166,7 +166,7 @@ export class Target {
     if (guest?.metadata.uid !== guestUid || moves === undefined) return "Unknown";
     const { nodeName, lastNodeName, reservedRun = 0 } = guest.status ?? {};
     if (runOf(guest) === move.run && nodeName === node && lastNodeName === node) return "HandedOver";
-    // A later start or move of the guest, or an etcd restore, has erased the migration's outcome from Guest.status.
+    // Guest.status no longer shows the migration's outcome, as after a later start or move of the guest.
     if (runOf(guest) >= move.run || nodeName !== move.source || reservedRun < move.run) return "Unknown";
     return isReported ? "HandedOver" : "Aborted";
   }

@@ -5,7 +5,7 @@
  * 2. `StartPermit.confirm`, by uncached reads in `StartGate.confirm`:
  *    - this agent holds its Lease;
  *    - the command is current, the guest is bound here, and no other node runs it (`mayStart`);
- *    - no host's ledger shows that an etcd restore has rolled the Guest back;
+ *    - no host's ledger has a run or a mirror that the Guest lacks;
  *    - for a start from a copy that had to wait for the ledgers, the guest's last node has not returned;
  *    - for a mirrored guest, this site is the primary.
  * 3. `StartChecks.beforeRecords`: no older Guest has the same vmid.

@@ -62,7 +62,7 @@ export async function prepareDisks(
 }
 
 /**
- * Adds to the Guest's `status.volumes` each unlisted volume that has a copy here. After an etcd restore, the status may
+ * Adds to the Guest's `status.volumes` each unlisted volume that has a copy here. An outdated status may
  * lack a recently added volume, which would then be treated as new and empty.
  */
 async function withCopies(guest: Guest, { storages }: StartDisksOptions): Promise<Guest> {

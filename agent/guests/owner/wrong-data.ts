@@ -42,12 +42,13 @@ export async function requireChosen(
   await inventory.flush();
   throw new QuorateError(
     "WrongData",
-    `Guest "${guest.metadata.name}" is not started here: ${describeMissingData(data)}`,
+    `Guest "${guest.metadata.name}" is not started here: ${describeMissingData(data, guest)}`,
   );
 }
 
-function describeMissingData(data: NodeData): string {
-  if (!("volume" in data)) return `its data here are of ${data.chosen.dataTime}, but newer ones were expected`;
+function describeMissingData(data: NodeData, { metadata: { name: guest, namespace }, status }: Guest): string {
+  if (!("volume" in data))
+    return `its data here are of ${data.chosen.dataTime}, and it ran last on ${status?.lastNodeName}. If that host is off, bring it back; to continue with older data, see kubectl quorate why ${guest} -n ${namespace}`;
   const { name, storageName } = data.volume;
   return data.is === "NoCopy"
     ? `volume "${name}" has no disk or complete copy`

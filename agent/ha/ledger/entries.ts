@@ -1,11 +1,11 @@
 /** Updates ledger entries: the host's own record of each Guest's run number and mirror, kept outside etcd. */
 import {
+  disputeOf,
   type Guest,
   type GuestMirror,
   type LedgerEntry,
   MAX_UIDS,
   MIRROR_ANNOTATION,
-  missingRun,
   RELEASE_ANNOTATIONS,
   releaseName,
   releasesOf,
@@ -16,8 +16,8 @@ const LONGEST_MIRROR_ID = 64;
 
 /** @param entry the Guest's own, or that of a Guest whose disks it took over, which an etcd restore can bring back */
 export function withRun(entry: LedgerEntry, guest: Guest): LedgerEntry {
-  const { run, lastNodeName: nodeName, historyTime, fork, volumes = [] } = guest.status ?? {};
-  const isAhead = missingRun(guest, [{ ...entry, uid: guest.metadata.uid ?? "" }]) !== undefined;
+  const { run, lastNodeName: nodeName, historyTime, volumes = [] } = guest.status ?? {};
+  const isAhead = disputeOf(guest, [{ ...entry, uid: guest.metadata.uid ?? "" }]) !== undefined;
   if (run === undefined || nodeName === undefined || isAhead) return entry;
   const moved = volumes.flatMap(({ name, storageName, moveCount = 0, movedInRun = 0 }) =>
     storageName ? { name, storageName, moveCount, movedInRun } : [],
@@ -30,8 +30,7 @@ export function withRun(entry: LedgerEntry, guest: Guest): LedgerEntry {
     ...(unused && { unused }),
   }));
   const places = { ...(moved.length > 0 && { moved }), ...(placed.length > 0 && { volumes: placed }) };
-  const history = { ...(historyTime && { historyTime }), ...(fork && { fork }) };
-  return { ...entry, run: { number: run.number, nodeName, ...history, ...places } };
+  return { ...entry, run: { number: run.number, nodeName, ...(historyTime && { historyTime }), ...places } };
 }
 
 export function withSuccessor(entry: LedgerEntry, { metadata: { uid = "", name } }: Guest): LedgerEntry {

@@ -12,10 +12,6 @@ export interface StoredLedger {
   readonly activeBootId?: string | undefined;
   /** The nodes missing from corosync when this host last had quorum. Unset until the first etcd restore check. */
   readonly absent?: readonly string[] | undefined;
-  /** When this host last had quorum with no node absent, in ms by its own wall clock. */
-  readonly allPresentTime?: number | undefined;
-  /** New runs on this host get a higher number, because a host that it has continued without may know those up to it. */
-  readonly skippedRun?: number | undefined;
   /** One entry per Guest, least recently changed first. */
   readonly guests: readonly LedgerEntry[];
 }
@@ -35,7 +31,6 @@ const ENTRY = record({
       number: count,
       nodeName: text,
       historyTime: optional(text),
-      fork: optional(record({ run: count, historyTime: text })),
       moved: optional(list(MOVED)),
       volumes: optional(list(PLACED)),
     }),
@@ -53,8 +48,6 @@ const LEDGER = new StateFile<StoredLedger>(
     verifiedBootId: optional(text),
     activeBootId: optional(text),
     absent: optional(list(text)),
-    allPresentTime: optional(count),
-    skippedRun: optional(count),
     guests: list(ENTRY),
   }),
   ON_DAMAGE,

@@ -18,8 +18,7 @@
  * - A confirmation that a host is off and a report in a released Lease are one set, `vacant`, which only DISARM
  *   needs. To limit the state space, a backup stores it for one host.
  * - A fenced host is always reset. In the code, one that is not withdraws its report of a restore, and starts nothing.
- * - Runs have no numbers. After a confirmation, the code skips some, so that the absent host's disks rank as older.
- *   Only the simulator checks which history wins if hosts were confirmed off in turn.
+ * - Runs have no numbers. Only the simulator checks which history wins if hosts were confirmed off in turn.
  * - The hosts and their votes are fixed, no ledger is lost, and the Guest is not recreated.
  *
  * Each of these leaves out one rule, and must fail:

@@ -2,10 +2,10 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import {
   BEAT_ANNOTATION,
+  disputeOf,
   HOST_OFF_ANNOTATION,
   LEDGER_ANNOTATION,
   MIRROR_ANNOTATION,
-  missingRun,
   missingSuccessors,
   parseLedger,
   WITHOUT_PEER_ANNOTATION,
@@ -85,25 +85,24 @@ describe("the ledger", () => {
     const { status } = guest({ run: 2 });
     const renamed = { metadata: { uid: "g2", name: "web2" }, status: { ...status, adoptedFrom: ["g1"] } };
     const entries = publishedBy(await boot({}, guest(), renamed, guest()));
-    assert.deepEqual([missingRun(guest(), entries).number, missingSuccessors(guest(), entries)], [2, []]);
+    assert.deepEqual([disputeOf(guest(), entries).run.number, missingSuccessors(guest(), entries)], [2, []]);
   });
 
-  it("ranks the later of two histories above the other, and compares only numbers if a time is missing", async () => {
+  it("tells two histories apart, and compares only numbers if a time is missing", async () => {
     const ran = (lastNodeName, number, day?) => ({
       metadata: { uid: "g1", name: "web1" },
       status: { lastNodeName, run: { number }, historyTime: day && `2026-01-0${day}T00:00:00Z` },
     });
     const correction = async (seen, restored) => {
-      const run = missingRun(restored, publishedBy(await boot({}, seen, restored)));
-      return run && [run.nodeName, run.number, Number(run.historyTime?.[9] ?? 0)].join(" ");
+      return disputeOf(restored, publishedBy(await boot({}, seen, restored)))?.is;
     };
     for (const number of [7, 9]) {
-      assert.equal(await correction(ran("n1", 9, 1), ran("n2", number, 2)), "n2 10 2");
-      assert.equal(await correction(ran("n2", number, 2), ran("n1", 9, 1)), "n2 10 2");
+      assert.equal(await correction(ran("n1", 9, 1), ran("n2", number, 2)), "Abandoned");
+      assert.equal(await correction(ran("n2", number, 2), ran("n1", 9, 1)), "Rival");
     }
-    assert.equal(await correction(ran("n1", 9, 2), ran("n2", 7, 1)), "n1 9 2");
+    assert.equal(await correction(ran("n1", 9, 2), ran("n2", 7, 1)), "Later");
     assert.equal(await correction(ran("n1", 9, 1), ran("n2", 10, 2)), undefined);
-    assert.equal(await correction(ran("n1", 9), ran("n2", 7, 2)), "n1 9 0");
+    assert.equal(await correction(ran("n1", 9), ran("n2", 7, 2)), "Later");
     assert.equal(await correction(ran("n1", 7, 2), ran("n2", 9)), undefined);
     const run = { number: 1, nodeName: "n1", historyTime: "soon" };
     assert.deepEqual(parseLedger(JSON.stringify([{ uid: "g1", run }])), []);
@@ -235,8 +234,8 @@ describe("after a boot, n1", () => {
         node: "n1",
         bootId: "b",
         clock: new ManualClock(),
-        ledger: { verification, setVerification: () => {}, skipRuns: () => {} },
-        caches: { nodes: () => nodes, cluster: () => cluster, guests: () => [] },
+        ledger: { verification, setVerification: () => {} },
+        caches: { nodes: () => nodes, cluster: () => cluster },
         members: () => members,
       });
       witnesses.observe("1.9");

@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from "node:util";
 import {
   BEAT_ANNOTATION,
+  disputeOf,
   findCondition,
   type Guest,
   type GuestMirror,
@@ -9,14 +10,12 @@ import {
   LEDGER_ANNOTATION,
   type LedgerEntry,
   MIRROR_ENDED_ANNOTATION,
-  missingRun,
   RELEASE_ANNOTATIONS,
   RENEWALS_ANNOTATION,
   releaseName,
   releasesOf,
   STORE_WENT_BACK,
   uidsOf,
-  unseenRuns,
 } from "../../../crds/index.ts";
 import { classify } from "../../../lib/errors.ts";
 import type { Lease } from "../../../lib/kube/index.ts";
@@ -108,24 +107,9 @@ export class Ledger {
   }
 
   setVerification(verifiedBootId: string | undefined, absent: readonly string[]): void {
-    if (verifiedBootId !== undefined && absent.length === 0)
-      this.#header = { ...this.#header, allPresentTime: Math.floor(this.#options.clock.wallMs()) };
     if (isDeepStrictEqual(this.verification, { verifiedBootId, absent })) return;
     const activeBootId = verifiedBootId ?? this.#header.verifiedBootId ?? this.#header.activeBootId;
     this.#header = { ...this.#header, verifiedBootId, activeBootId, absent };
-    this.recordChange();
-  }
-
-  get skippedRun(): number {
-    return this.#header.skippedRun ?? 0;
-  }
-
-  /** Keeps new runs above those that only an absent host may know, or its abandoned disks could rank as the newest. */
-  skipRuns(guests: readonly Guest[]): void {
-    const runs = [...guests.map(({ status }) => status?.run), ...[...this.#entries.values()].map(({ run }) => run)];
-    const highest = Math.max(0, ...runs.map((run) => run?.number ?? 0));
-    const step = unseenRuns(this.#options.clock.wallMs() - (this.#header.allPresentTime ?? Infinity));
-    this.#header = { ...this.#header, skippedRun: Math.max(highest + step, this.skippedRun) };
     this.recordChange();
   }
 
@@ -172,7 +156,7 @@ export class Ledger {
 
   /** Whether this host remembers a later guest run than the Guest's status shows, as after an etcd restore. */
   knowsLaterRun(guest: Guest): boolean {
-    return missingRun(guest, this.#entriesOf(guest)) !== undefined;
+    return disputeOf(guest, this.#entriesOf(guest)) !== undefined;
   }
 
   /** Whether this host remembers a guest run or a mirror that the Guest object lacks, as after an etcd restore. */

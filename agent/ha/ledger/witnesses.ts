@@ -17,8 +17,8 @@ export interface WitnessReport {
 
 interface WitnessesOptions extends Pick<NodeContext, "node" | "clock"> {
   readonly bootId: string;
-  readonly ledger: Pick<Ledger, "verification" | "setVerification" | "skipRuns">;
-  readonly caches: Pick<NodeCaches, "cluster" | "nodes" | "guests">;
+  readonly ledger: Pick<Ledger, "verification" | "setVerification">;
+  readonly caches: Pick<NodeCaches, "cluster" | "nodes">;
   /** The other nodes that this host's corosync has as members. */
   readonly members: () => readonly string[];
 }
@@ -78,12 +78,11 @@ export class Witnesses {
   /** The nodes whose Lease renewal is still needed to rule out an etcd restore. If none, `isVerified` turns true. */
   verify(testimonies: readonly WitnessReport[]): string[] {
     if (this.isVerified) return [];
-    const { caches, ledger, members } = this.#options;
+    const { members } = this.#options;
     const missing = this.#missing(testimonies);
     const isWaived = (name: string) => testimonies.some((each) => each.node === name && this.#isWaived(each));
     const awaited = missing.filter((node) => members().includes(node) || !isWaived(node));
     if (awaited.length > 0) return awaited.sort();
-    if (missing.length > 0) ledger.skipRuns(caches.guests());
     this.#record();
     return [];
   }

@@ -12,7 +12,7 @@ export interface RebootParts extends Pick<NodeContext, "host" | "clock"> {
   readonly events: Pick<EventRecorder, "event">;
 }
 
-/** How long a ClusterNode's reboot request is valid, so that an etcd restore or an old manifest reboots no host. */
+/** How long a ClusterNode's reboot request is valid, so that an old manifest or backup reboots no host. */
 const VALID_MS = 60_000;
 
 /** Reboots the host when its ClusterNode requests that, unless guests run on it or quorum needs its vote. */

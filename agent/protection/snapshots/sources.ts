@@ -137,7 +137,7 @@ export class GuestSources {
     // A user has made a FailoverTest's temporary guest permanent by removing its label. Exempt its disks from cleanup.
     else if (fill?.isTemporary && guest.metadata.labels?.[DRILL_LABEL] === undefined)
       await this.#keep({ ...fill, isTemporary: false });
-    // An etcd restore can erase the report, for which a Restore or FailoverTest waits.
+    // The Guest can lose the report, for which a Restore or FailoverTest waits.
     if (fill?.isDone && !lacksDisks(guest) && guest.status?.source?.state !== "Filled")
       await this.#reportFilled(guest, fill);
     if (!isWanted || guest.status?.vmid === undefined) return;
@@ -161,7 +161,7 @@ export class GuestSources {
   async #finish(known: Guest, fill: Fill): Promise<void> {
     const guest = await this.#reportFilled(known, fill);
     // If the guest has moved meanwhile, do not record these disks in its status: its new node creates its own.
-    // Nor if it has disks by now: after an etcd restore, the controllers may have recorded a later run on another node.
+    // Nor if it has disks by now: it may have run on another node.
     if (guest.status?.nodeName !== this.#options.node || !lacksDisks(guest)) return;
     const volumes = volumesOf(guest)
       .filter(({ name }) => fill.filled.includes(name))

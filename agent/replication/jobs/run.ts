@@ -205,7 +205,7 @@ class Run {
   }
 
   /**
-   * Refuses another Guest's disks, such as those of a renamed successor after an etcd restore. The target would label
+   * Refuses another Guest's disks, such as those of a renamed successor. The target would label
    * its copy for this Guest, which could then start from it while the other one runs.
    */
   async #requireOwn(disks: readonly VolumeState[]): Promise<void> {

@@ -9,7 +9,7 @@ const STOP_WITHIN_MS = 60_000;
 
 /**
  * Stops a mirrored guest on this node once the peer site has become its primary. The LRM normally does that, but not
- * while HA is disarmed or this host lacks quorum, if an etcd restore has erased the Guest, or before its first report.
+ * while HA is disarmed or this host lacks quorum, if the Guest is gone, or before its first report.
  */
 export class Demotions {
   readonly #parts: MirrorParts;

@@ -60,7 +60,7 @@ export class Endings {
         const volumes = storages.replicatedVolumes(guest).filter(({ storage }) => storages.of(storage)?.replication);
         const held = await heldOf(volumes, this.#parts);
         const current = this.#parts.ledger.withoutSpentReleases(guest);
-        // An etcd restore can erase the GuestMirror and the Guest's mirror annotation. Refuse to delete the mirror's
+        // The GuestMirror and the Guest's mirror annotation can both be lost. Refuse to delete the mirror's
         // snapshots then: only they still show that the guest may be running at the peer site.
         const hold = missingRecordHold(current, undefined, mirrorEpochOn(held.map(({ state }) => state)));
         if (hold !== undefined) throw new QuorateError("Locked", hold.message);

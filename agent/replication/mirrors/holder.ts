@@ -146,7 +146,7 @@ export class Holder {
     }
   }
 
-  /** Ends synchronous replication to this node, unless its copies show that the role is from an etcd backup. */
+  /** Ends synchronous replication to this node, unless its copies show that the GuestMirror's role is outdated. */
   async #endClones(mirror: GuestMirror): Promise<void> {
     const { replication, storages, syncCopies } = this.#parts;
     const { epoch = 0, vmid = 0 } = mirror.status ?? {};
@@ -171,7 +171,7 @@ export class Holder {
     const guest = this.#parts.guestOf(mirror);
     const uids = [mirror.spec.id, volumeUidOf(mirror), ...(guest === undefined ? [] : uidsOf(guest))];
     const held = await heldOf(volumes, this.#parts);
-    // A promotion also takes over the disks of the mirror's earlier Guests, such as one that an etcd restore erased.
+    // A promotion also takes over the disks of the mirror's earlier Guests.
     const isTakenOver = (uid: string | undefined) =>
       mirror.status?.phase === "Promoting" && this.#parts.ledger.mirrorIdOf(uid) === mirror.spec.id;
     const other = held.find(({ state }) => !uids.includes(state.guest) && !isTakenOver(state.guest));

@@ -20,7 +20,7 @@ export function mirroredGuest(mirror: GuestMirror, guest: Guest | undefined): Gu
     : { ...guest, status: { ...guest.status, vmid } };
 }
 
-/** Whether the mirrored guest may run on this node. Its process outlives a Guest that an etcd restore erases. */
+/** Whether the mirrored guest may run on this node. Its process outlives its Guest. */
 export function mayRunHere(mirror: GuestMirror, { guestOf, caches, replication }: MirrorParts): boolean {
   const { name } = mirror.metadata;
   const isErased = mirror.status?.guestUid !== undefined && caches.guest(name) === undefined;

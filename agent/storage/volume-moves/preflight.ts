@@ -56,7 +56,7 @@ export async function sourceOf(parts: MoveParts, { cluster, guest }: MoveView, p
   const [state] = await driverOf(parts, from).inspect([from]);
   if (state?.exists !== true)
     throw new QuorateError("DataMissing", `${cannot(pair)}: its disk is not on ${parts.node}; start the guest once`);
-  // An etcd restore can return a stopped guest to a node that has a copy of its disks.
+  // A stopped guest can be bound to a node that has only a copy of its disks.
   if (state.replicaOf !== undefined) {
     const { reason, message } = waiting(`volume "${from.volume}" is a copy on ${parts.node}; start the guest once`);
     throw new QuorateError({ class: "transient", reason }, message);

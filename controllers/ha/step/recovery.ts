@@ -44,7 +44,7 @@ export function recover(guest: Case, world: World): Change | undefined {
   const [running, ...others] = view.runsOn ?? [];
   if (others.length > 0)
     return { events: [haEvent("guest.runs-twice", id, { nodes: [running, ...others].join(", ") })], to: "Error" };
-  if (running === undefined && (view.isForked || waitsForTarget(guest))) return WAIT;
+  if (running === undefined && waitsForTarget(guest)) return WAIT;
   if (isRefused(guest, world) && world.now - record.since < REPORT_GRACE) return WAIT;
   const known = running ?? boundElsewhere(guest, world);
   const choice = chooseNode(guest, world);

@@ -356,8 +356,6 @@ export interface GuestView {
   readonly wroteUntil?: number;
   /** The node of the last run, if not the bound one. After an etcd restore, disks override `status.lastNodeName`. */
   readonly ranOn?: string;
-  /** A host's ledger shows a second history of the guest. Its data cannot be ranked until the Guest is corrected. */
-  readonly isForked?: true;
   /** The target node of a Migration with `spec.force`. The user has accepted the age of that node's copy. */
   readonly forcedTo?: string;
   /** A forced Migration is running, even if it has already bound the guest to its target. */

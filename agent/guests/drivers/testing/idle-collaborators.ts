@@ -5,7 +5,6 @@ export const IDLE_COLLABORATORS = {
   moveReports: { of: () => ({ findings: [] }) },
   cluster: () => undefined,
   runOnDisks: () => 0,
-  skippedRun: () => 0,
   areInDoubt: () => false,
   whySpared: () => undefined,
   isToStart: () => false,

@@ -183,7 +183,7 @@ async function describe(
     await requireAllowed(options.mayList, "list", vmid, peer);
   const states = await inspectVolumes(volumes, (volume) => storageOf(volume, options), recent ? "Recent" : "Batched");
   // The sender needs a disk's stamp only to recognize one that was made from a synchronous or final copy.
-  // Only the CRM can rank other disks, because an etcd restore may have erased their run.
+  // Only the CRM can rank other disks, because the Guest's status may lack their run.
   return states.map(({ id: _, stamp, ...state }) => ({
     ...state,
     ...(stamp && (isSealed(stamp) || stamp.final) && { stamp }),
