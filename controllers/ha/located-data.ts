@@ -1,13 +1,5 @@
 /** Locates the data of all guests. The work for a guest is repeated only when its own inputs change. Pure. */
-import {
-  type DataSources,
-  dataByNode,
-  findCondition,
-  type Guest,
-  isInFuture,
-  type NodeData,
-  STORE_WENT_BACK,
-} from "../../crds/index.ts";
+import { type DataSources, dataByNode, type Guest, isInFuture, type NodeData } from "../../crds/index.ts";
 import { Memo, onceForEach } from "../../lib/memo.ts";
 
 /** Node -> the state of a guest's disks there. */
@@ -27,9 +19,8 @@ const partsOf = onceForEach(({ metadata: { name }, status }: DataSources["invent
 /** Returns `dataByNode` as a function of a guest. */
 export const dataLocator = onceForEach(({ cluster, inventories, nodes, wallMs }: Places) => {
   const parts = inventories.map(partsOf);
-  const restoredAt = findCondition(cluster, STORE_WENT_BACK)?.lastTransitionTime;
   // One identity stands for all inputs that the guests share.
-  const layout = layouts.get(cluster.spec, [restoredAt, ...nodes, ...parts.map(({ common }) => common)], () => ({}));
+  const layout = layouts.get(cluster.spec, [...nodes, ...parts.map(({ common }) => common)], () => ({}));
   const disks = Map.groupBy(
     parts.flatMap((part) => part.disks),
     ({ disk }) => disk.vmid,

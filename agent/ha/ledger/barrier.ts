@@ -2,8 +2,10 @@ import {
   CLUSTERS,
   findCondition,
   isSettlingRestore,
+  LEDGER_ANNOTATION,
   nodeLeaseName,
   openRequestOf,
+  parseLedger,
   REPLICATION_JOBS,
   STORE_WENT_BACK,
 } from "../../../crds/index.ts";
@@ -14,7 +16,7 @@ import { sharedCall, type Watches } from "../../runtime/index.ts";
 import type { Ledger } from "./ledger.ts";
 
 interface BarrierOptions {
-  readonly ledger: Pick<Ledger, "isAhead" | "isLeaseRestored" | "recordChange">;
+  readonly ledger: Pick<Ledger, "isAhead" | "isLeaseRestored" | "primaryEpochs" | "recordChange">;
   /** Whether the LRM holds its Lease, has heard enough other hosts, and has reloaded the caches since. */
   readonly isCurrent: () => boolean;
 }
@@ -59,8 +61,29 @@ export class Barrier {
   /** Whether the controllers have begun or ended a recovery since the last call. All reports must then be repeated. */
   needsReports(): boolean {
     const before = this.#conditionTime;
-    this.#conditionTime = findCondition(this.#context.caches.cluster(), STORE_WENT_BACK)?.lastTransitionTime;
+    this.#conditionTime = this.#condition?.lastTransitionTime;
     return this.#conditionTime !== before;
+  }
+
+  /** Whether etcd was ever restored. */
+  get hasRisen(): boolean {
+    return this.#condition !== undefined;
+  }
+
+  get #condition() {
+    return findCondition(this.#context.caches.cluster(), STORE_WENT_BACK);
+  }
+
+  /**
+   * By mirror id: the last epoch in which this site was the primary, if a restore may have erased that. It is read from
+   * all hosts' ledgers, because this host may have missed a promotion. @throws ApiError
+   */
+  async primaryEpochs(): Promise<ReadonlyMap<string, number>> {
+    const { client, namespace } = this.#context;
+    if (this.isOpen && !this.hasRisen) return new Map();
+    const { items } = await client.list(LEASES, { namespace });
+    const entries = items.flatMap(({ metadata }) => parseLedger(metadata.annotations?.[LEDGER_ANNOTATION]));
+    return this.#options.ledger.primaryEpochs(entries);
   }
 
   /** Runs uncached reads, and tells whether their result is certainly not from a backup. @throws ApiError */

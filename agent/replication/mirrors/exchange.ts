@@ -4,12 +4,10 @@ import {
   acceptsGuest,
   agentManager,
   awaitsUnplannedPromotion,
-  findCondition,
   GUEST_MIRRORS,
   type GuestMirror,
   type PeerStatement,
   PROMOTIONS,
-  STORE_WENT_BACK,
   type Statement,
   statementOf,
   uidsOf,
@@ -21,7 +19,6 @@ import { type GuestReport, pollRequest, pollResponse } from "../../peer/index.ts
 import { type Of, patchStatus } from "../../runtime/index.ts";
 import type { Link } from "./link/index.ts";
 import type { MirrorParts } from "./parts.ts";
-import { primaryEpochs } from "./primary-epochs.ts";
 import { replacing } from "./status.ts";
 import { withVmid } from "./volumes.ts";
 
@@ -63,7 +60,7 @@ export class Exchange {
     }));
     const { promotions, items } = result;
     const hasStandby = items.some(({ status }) => status?.role === "Standby");
-    const epochs = hasStandby ? await primaryEpochs(this.#parts) : undefined;
+    const epochs = hasStandby && barrier.hasRisen ? await barrier.primaryEpochs() : undefined;
     let bytes = 0;
     const guests = this.#ofPeer(items).map((mirror): GuestReport => {
       const { metadata, spec } = mirror;
@@ -184,8 +181,8 @@ export class Exchange {
 
   /** Whether an etcd restore erased this site's GuestMirror while it was the primary. */
   #wasErased({ id, statement }: GuestReport): boolean {
-    const { caches, inventory, ledger } = this.#parts;
-    if (statement === undefined || findCondition(caches.cluster(), STORE_WENT_BACK) === undefined) return false;
+    const { barrier, inventory, ledger } = this.#parts;
+    if (statement === undefined || !barrier.hasRisen) return false;
     return inventory.hasPromotedDisks(id) && !ledger.isMirrorDeleted(id);
   }
 

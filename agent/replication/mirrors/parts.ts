@@ -21,7 +21,7 @@ export interface MirrorOptions
     | "recordPrimary"
     | "withoutSpentReleases"
   >;
-  readonly barrier: Pick<Barrier, "isOpen" | "vouchFor">;
+  readonly barrier: Pick<Barrier, "hasRisen" | "isOpen" | "primaryEpochs" | "vouchFor">;
   /** Whether the scheduled runs of the guest must wait. */
   readonly isHeld: (guest: string) => boolean;
   readonly inventory: Pick<Inventory, "disks" | "hasPromotedDisks">;

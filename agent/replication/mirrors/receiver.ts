@@ -33,7 +33,6 @@ import {
 import { type Grant, grantOf, type Sender } from "./grant.ts";
 import type { Secured } from "./link/index.ts";
 import type { MirrorParts } from "./parts.ts";
-import { primaryEpochs } from "./primary-epochs.ts";
 import { Quota } from "./quota.ts";
 import { runOn } from "./roles.ts";
 import { driverOf, isContainer, notAccepted, type SizedVolume, withVmid } from "./volumes.ts";
@@ -145,7 +144,7 @@ export class Receiver {
       );
     // A copy with a new run number would outrank the disks of a promotion that an etcd restore has erased.
     const { isNew } = this.#runFor(sender, mirror, states);
-    const epochs = isNew ? await primaryEpochs(this.#parts, !this.#parts.barrier.isOpen) : undefined;
+    const epochs = isNew ? await this.#parts.barrier.primaryEpochs() : undefined;
     const promoted = epochs?.get(id) ?? 0;
     if (promoted <= epoch) return states;
     throw new QuorateError(

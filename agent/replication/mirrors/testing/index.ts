@@ -51,6 +51,8 @@ export class FixedSite {
       isInTouch: () => true,
       barrier: {
         isOpen: true,
+        hasRisen: false,
+        primaryEpochs: async () => new Map(),
         vouchFor: async <T>(read: () => Promise<T>) => ({ result: await read(), isVouched: true }),
       },
       isHeld: () => false,
