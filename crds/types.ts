@@ -3867,7 +3867,7 @@ export interface GuestStatus {
   synchronous?: SyncRecord;
   /**
    * Internal. When the guest was last started or its disks were restored, by the API server's clock. Each run adds at
-   * least a second. It decides between two histories of the guest after an etcd restore.
+   * least a second. It reveals two histories of the guest after an etcd restore.
    */
   historyTime?: string;
   /**

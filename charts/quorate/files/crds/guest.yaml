@@ -2831,7 +2831,7 @@ spec:
                   format: date-time
                   description: >-
                     Internal. When the guest was last started or its disks were restored, by the API server's clock. Each run adds at least a second.
-                    It decides between two histories of the guest after an etcd restore.
+                    It reveals two histories of the guest after an etcd restore.
                 fork:
                   type: object
                   title: GuestFork
