@@ -20,7 +20,7 @@ import { policyController, showPolicies } from "./policies/index.ts";
 import { qdeviceController } from "./qdevice/index.ts";
 import { replicationController, showCopies } from "./replication/index.ts";
 import { resilienceController } from "./resilience/index.ts";
-import { aborted, ClusterCaches, type Leadership, runController } from "./runtime/index.ts";
+import { aborted, ClusterCaches, type Leadership, type RunningController, runController } from "./runtime/index.ts";
 import { snapshotsController } from "./snapshots/index.ts";
 import { storagesController } from "./storages/index.ts";
 
@@ -65,26 +65,6 @@ export type ControllerName =
   | "host-access"
   | "images";
 
-const ALL: readonly ControllerName[] = [
-  "membership",
-  "guests",
-  "ha",
-  "replication",
-  "policies",
-  "certificates",
-  "storages",
-  "resilience",
-  "control-plane",
-  "backups",
-  "mirrors",
-  "console",
-  "drain",
-  "snapshots",
-  "notifications",
-  "host-access",
-  "images",
-];
-
 /**
  * All controllers of one replica. Every replica watches the API objects after `start`; the leader also reconciles them
  * while `lead` runs. The clock, randomness and API client are injected, so that the simulator can run this class.
@@ -118,65 +98,24 @@ export class Controllers {
 
   /** Runs the controllers until leadership ends. All of them have stopped when this returns or throws. */
   async lead(leadership: Leadership): Promise<void> {
-    const { only = ALL } = this.#options;
+    const { only, clock } = this.#options;
+    const isWanted = (name: string) => only?.some((wanted) => wanted === name) ?? true;
     const { signal } = leadership;
-    const parts = { ...this.#options, caches: this.#caches, events: this.#events };
     // Reload the caches, because the watches may not have delivered the previous leader's last writes yet.
     await this.#caches.relist();
     if (signal.aborted) return;
-    const { client, clock } = parts;
-    // Date certificates by the host's clock, not the API server's, because TLS validates them against host clocks.
-    const signing = { ...parts, clock: hostClock(clock) };
-    // These controllers create and destroy things. Recovery from an etcd restore needs the others, or they only report.
-    const work = { ...parts, waitsAtBarrier: true };
     const hideCopies = showCopies({
       clock,
       jobs: () => this.#caches.jobs.list().filter((job) => !this.#isOfStandby(job)),
     });
-    const running = await Promise.all([
-      ...(only.includes("membership")
-        ? [runController(membershipController(parts), parts), runController(hostKeysController(parts), parts)]
-        : []),
-      ...(only.includes("guests")
-        ? [runController(guestsController(client), work), runController(templatesController(), work)]
-        : []),
-      ...(only.includes("replication") ? [runController(replicationController(client), parts)] : []),
-      ...(only.includes("storages") ? [runController(storagesController(), parts)] : []),
-      ...(only.includes("resilience") ? [runController(resilienceController(), parts)] : []),
-      ...(only.includes("control-plane") ? [runController(controlPlaneController(client), parts)] : []),
-      ...(only.includes("images") ? [runController(imagesController(), work)] : []),
-      ...(only.includes("host-access") ? runHostAccess(parts) : []),
-      ...(only.includes("backups") ? [runController(backupsController(), work)] : []),
-      ...(only.includes("mirrors") ? [runController(mirrorsController(client), parts)] : []),
-      ...(only.includes("console") ? [runController(consoleController(client), parts)] : []),
-      ...(only.includes("snapshots")
-        ? [runController(snapshotsController(client), work), runController(drillsController(), work)]
-        : []),
-      ...(only.includes("notifications")
-        ? [
-            runController(notificationsController({ ...parts, signal }), parts),
-            runController(notificationAccessController(parts), parts),
-          ]
-        : []),
-      ...(only.includes("drain") ? [runDrain(parts)] : []),
-      ...(only.includes("policies") ? [runController(policyController(), work)] : []),
-      ...(only.includes("ha")
-        ? [runController(unattendedController(), parts), runController(ledgersController(), parts)]
-        : []),
-      ...(only.includes("certificates")
-        ? [
-            runController(authorityController(parts), signing),
-            runController(certificateController(parts), signing),
-            runController(qdeviceController(parts), signing),
-          ]
-        : []),
-    ]);
+    const starters = Object.entries(this.#starters(signal));
+    const running = await Promise.all(starters.flatMap(([name, start]) => (isWanted(name) ? start() : [])));
     const hideBackups = showBackups(this.#caches);
     const hidePolicies = showPolicies(this.#caches);
     const hideDrills = showDrills(() => this.#caches.failoverTests.list());
     const hideMirrors = showMirrors({ clock, caches: this.#caches });
     try {
-      await (only.includes("ha") ? this.#crm.lead(leadership) : aborted(signal));
+      await (isWanted("ha") ? this.#crm.lead(leadership) : aborted(signal));
     } finally {
       hideCopies();
       hideBackups();
@@ -185,6 +124,45 @@ export class Controllers {
       hideMirrors();
       await Promise.all(running.map((each) => each.stop()));
     }
+  }
+
+  /** How to start each group of controllers, in the order of their starts. */
+  #starters(signal: AbortSignal): Record<ControllerName, () => (RunningController | Promise<RunningController>)[]> {
+    const parts = { ...this.#options, caches: this.#caches, events: this.#events };
+    const { client, clock } = parts;
+    // Date certificates by the host's clock, not the API server's, because TLS validates them against host clocks.
+    const signing = { ...parts, clock: hostClock(clock) };
+    // These controllers create and destroy things. Recovery from an etcd restore needs the others, or they only report.
+    const work = { ...parts, waitsAtBarrier: true };
+    return {
+      membership: () => [
+        runController(membershipController(parts), parts),
+        runController(hostKeysController(parts), parts),
+      ],
+      guests: () => [runController(guestsController(client), work), runController(templatesController(), work)],
+      replication: () => [runController(replicationController(client), parts)],
+      storages: () => [runController(storagesController(), parts)],
+      resilience: () => [runController(resilienceController(), parts)],
+      "control-plane": () => [runController(controlPlaneController(client), parts)],
+      images: () => [runController(imagesController(), work)],
+      "host-access": () => runHostAccess(parts),
+      backups: () => [runController(backupsController(), work)],
+      mirrors: () => [runController(mirrorsController(client), parts)],
+      console: () => [runController(consoleController(client), parts)],
+      snapshots: () => [runController(snapshotsController(client), work), runController(drillsController(), work)],
+      notifications: () => [
+        runController(notificationsController({ ...parts, signal }), parts),
+        runController(notificationAccessController(parts), parts),
+      ],
+      drain: () => [runDrain(parts)],
+      policies: () => [runController(policyController(), work)],
+      ha: () => [runController(unattendedController(), parts), runController(ledgersController(), parts)],
+      certificates: () => [
+        runController(authorityController(parts), signing),
+        runController(certificateController(parts), signing),
+        runController(qdeviceController(parts), signing),
+      ],
+    };
   }
 
   /** Whether the ReplicationJob's guest is a mirror's standby. Such a job does not run, so it is never late. */

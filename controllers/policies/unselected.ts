@@ -2,6 +2,7 @@
 import {
   dataByNode,
   GUESTS_ANNOTATION,
+  type Guest,
   guestsByName,
   mayNeedSyncCopy,
   parseRunningGuests,
@@ -16,6 +17,8 @@ import type { Policy } from "./claims.ts";
 import { isOnline } from "./copies.ts";
 import { isLost, type JobContext, removeWithCopies } from "./guest-jobs.ts";
 import { countdown, ownerOf, startsAsNew } from "./managed.ts";
+
+type Context = Omit<JobContext, "load">;
 
 /** The plan for a generated object whose guest has no policy. */
 export interface Unselected {
@@ -36,8 +39,9 @@ const SOURCE_LACKS_DATA = new Set(["StorageMissing", "DataMissing", "NoCommonBas
 export function planUnselected(
   job: ReplicationJob,
   { guests, leases, replicationPolicies: policies }: CacheSnapshot,
-  { cluster, nodes, inventories, wallMs }: Omit<JobContext, "load">,
+  context: Context,
 ): Unselected {
+  const { cluster, wallMs } = context;
   const { spec, status } = job;
   const found = guestsByName(guests).get(spec.guestName);
   const owner = ownerOf(job, policies);
@@ -49,18 +53,26 @@ export function planUnselected(
   const isPausing = found === undefined && pausesWithoutTarget(guest, [job], cluster);
   const runsOn = (lease: Lease) => parseRunningGuests(lease.metadata.annotations?.[GUESTS_ANNOTATION])?.has(guest);
   if (isPausing && leases.some(runsOn)) return waiting;
-  const target = status?.targetNodeName ?? spec.targetNodeName;
-  const sources = { cluster, inventories, wallMs };
-  // The job keeps a draining node in the cluster, and a failover may need its synchronous copy.
-  const isNeeded = nodes.has(target) && mayNeedSyncCopy(found, job, (node) => isOnline(nodes.get(node)), sources);
-  if ((isLost(nodes, target) && !isNeeded) || startsAsNew(found)) return withoutCopies;
+  if (isTargetGone(job, found, context) || startsAsNew(found)) return withoutCopies;
   if (found === undefined) return isOver || (status?.copies ?? []).length === 0 ? withoutCopies : waiting;
-  const home = found.status?.nodeName ?? "";
-  const data = dataByNode(found, [home], sources).get(home);
-  const isHome =
-    isOnline(nodes.get(home)) && data?.is === "Newest" && !SOURCE_LACKS_DATA.has(status?.lastRun?.reason ?? "");
-  if (!isOver || !isHome) return waiting;
+  if (!isOver || !isDataAtHome(found, job, context)) return waiting;
   return owner === undefined ? withoutCopies : { guest, work: removeWithCopies(job) };
+}
+
+/** Whether the job's target is lost, and no failover needs its copy. */
+function isTargetGone(job: ReplicationJob, guest: Guest | undefined, context: Context): boolean {
+  const { nodes } = context;
+  const target = job.status?.targetNodeName ?? job.spec.targetNodeName;
+  // The job keeps a draining node in the cluster, and a failover may need its synchronous copy.
+  const isNeeded = nodes.has(target) && mayNeedSyncCopy(guest, job, (node) => isOnline(nodes.get(node)), context);
+  return isLost(nodes, target) && !isNeeded;
+}
+
+/** Whether the guest's node is online and has its newest data. */
+function isDataAtHome(guest: Guest, { status }: ReplicationJob, context: Context): boolean {
+  const home = guest.status?.nodeName ?? "";
+  const isNewest = dataByNode(guest, [home], context).get(home)?.is === "Newest";
+  return isOnline(context.nodes.get(home)) && isNewest && !SOURCE_LACKS_DATA.has(status?.lastRun?.reason ?? "");
 }
 
 /** Emits a warning event when a policy stops selecting guests. */

@@ -160,18 +160,23 @@ export class GuestWatch extends GuestPoll {
    */
   #run(guest: Guest, running: boolean, startedAt: string | undefined): RunStatus {
     const { node, areInDoubt, runOnDisks } = this.#options;
-    const { run, lastNodeName, startTime, state, volumes = [] } = guest.status ?? {};
+    const { run, lastNodeName, startTime, volumes = [] } = guest.status ?? {};
     const isCounted = volumes.length > 0 && !this.#options.migrations.has(guest.metadata.name);
     const onDisks = runOnDisks(guest);
     // An etcd restore can hide that a stopped guest has run elsewhere. A new run would make these disks the newest.
     const mayHaveLeft = !running && (lastNodeName !== node || areInDoubt() || onDisks > (run?.number ?? 0));
     if (!isCounted || mayHaveLeft) return run === undefined ? {} : { run };
     const number = currentRun(guest) ?? 0;
-    const hasBegun = state === "Stopped" || (state !== "Running" && startedAt !== startTime);
-    const isUncounted = running && hasBegun && !this.intended.has(guest.metadata.name);
+    const isUncounted = running && this.#isUnrecordedStart(guest, startedAt);
     const isValid = number > 0 && number >= onDisks && lastNodeName === node && !isUncounted;
     if (running && !isValid) return this.#newRun(guest, startedAt ?? startTime);
     return { run: runStatus(isValid ? number : this.#nextRun(guest), startedAt ?? startTime) };
+  }
+
+  /** Whether a running guest has started since its status was written, and not through `recordStart`. */
+  #isUnrecordedStart({ metadata, status }: Guest, startedAt: string | undefined): boolean {
+    const hasBegun = status?.state === "Stopped" || (status?.state !== "Running" && startedAt !== status?.startTime);
+    return hasBegun && !this.intended.has(metadata.name);
   }
 
   /** The guests of this node that have a process, and are not being started. */

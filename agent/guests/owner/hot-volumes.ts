@@ -108,11 +108,25 @@ export class HotVolumes {
     using lock = locks.tryAcquire(name, request);
     if (lock === undefined) return preparing(locks.whyBusy(name, request));
     await guestRecords.keepRunning(shown, (volumes) => volumes.map(place));
+    return this.#noteOutcome(name, state, await this.#attemptAll(shown, { add, remove }, changes));
+  }
+
+  async #attemptAll(
+    guest: Guest,
+    { add, remove }: Pick<VolumeChanges, "add" | "remove">,
+    changes: VolumeChanges,
+  ): Promise<(GuestFault | undefined)[]> {
     const faults: (GuestFault | undefined)[] = [];
     for (const volume of remove)
-      faults.push(await this.#attempt(shown, volume, "removed", () => this.#remove(shown, volume)));
+      faults.push(await this.#attempt(guest, volume, "removed", () => this.#remove(guest, volume)));
     for (const volume of add)
-      faults.push(await this.#attempt(shown, volume, "added", () => this.#add(shown, volume, changes)));
+      faults.push(await this.#attempt(guest, volume, "added", () => this.#add(guest, volume, changes)));
+    return faults;
+  }
+
+  /** Remembers whether the change is stuck in `state`. @returns the first fault */
+  #noteOutcome(name: string, state: string, faults: readonly (GuestFault | undefined)[]): GuestFault | undefined {
+    const { clock } = this.#options;
     const fault = faults.find((each) => each !== undefined);
     const awaitsCopies = faults.every((each) => each === undefined || each.reason === "WaitingForCopy");
     if (fault === undefined) this.#stuck.delete(name);

@@ -51,6 +51,15 @@ export async function cleanUp(
   // Run `restic check` before removing old backups: in a damaged repository, they may be the only intact ones.
   const damage = isPaused ? undefined : await repository.check("none");
   if (damage !== undefined) return reportDamage(parts, store, damage);
+  await forgetAndPrune(parts, store, repository, { ids, isPruneDue });
+}
+
+async function forgetAndPrune(
+  parts: BackupParts,
+  store: BackupStore,
+  repository: Repository,
+  { ids, isPruneDue }: { readonly ids: string[]; readonly isPruneDue: boolean },
+): Promise<void> {
   try {
     const remaining = ids.length === 0 ? 0 : await forget(parts, store, repository, ids);
     if (remaining > 0) {

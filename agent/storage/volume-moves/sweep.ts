@@ -39,12 +39,12 @@ export function sweepFingerprint({ node, inventory }: MoveParts, guest: Guest): 
 }
 
 export async function sweep(parts: MoveParts, { metadata: { name, uid } }: Guest): Promise<void> {
-  const { client, namespace, node, caches, guestRecords, storages, log } = parts;
+  const { client, namespace, caches, guestRecords, storages } = parts;
   const read = await client.get(GUESTS, { namespace, name });
   const [vmid, cluster] = [read?.status?.vmid, caches.cluster()];
   if (read === undefined || read.metadata.uid !== uid || uid === undefined || vmid === undefined || !cluster) return;
   // This host's state file may have a storage move that the Guest's status lacks.
-  const [guest, isOwner] = [await guestRecords.complete(read, false), read.status?.nodeName === node];
+  const guest = await guestRecords.complete(read, false);
   const moves = possibleMoves(guest);
   // A recreated Guest has a new uid, so a disk that it left at a storage move's destination would count as another
   // guest's, and block the move. Label such disks with the new uid.
@@ -60,27 +60,42 @@ export async function sweep(parts: MoveParts, { metadata: { name, uid } }: Guest
       ...moves.flatMap((move) => (move.name === volume ? move.targetStorageName : [])),
       ...received.flatMap((copy) => (copy.name === volume ? copy.storageName : [])),
     ];
-    for (const { name: storage } of cluster.spec.storages ?? []) {
-      const driver = storages.of(storage);
-      const ref = { vmid, volume, storage, guest: uid };
-      const isWanted = wanted.some((other) => areOnePlace(cluster, storage, other));
-      if (driver === undefined || isWanted || (driver.shared && !isOwner)) continue;
-      // Skip a storage that cannot be read: its pool may have been removed after the volume moved off it.
-      const [stray] = await driver.inspect([ref]).catch(() => []);
-      if (stray?.partial !== undefined && !stray.exists) await driver.replication?.remove(ref, `${vmid}-0`);
-      if (stray?.exists !== true || isNewer(stray, valid)) continue;
-      // Let a recreated Guest adopt the leftover disk, because only its own disks are cleaned up. Do not adopt on
-      // shared storage, which has no stamps to prove that the leftover is older than the disk in use.
-      if (!driver.shared) await adoptLeftover(parts, guest, ref);
-      if ((await driver.list()).find(({ id }) => id.vmid === vmid && id.volume === volume)?.guest !== uid) continue;
-      // Delete the leftover volume if it is a copy whose stamp shows that it is redundant. Otherwise keep it as a
-      // recovery point. Stamps prove nothing for a recreated Guest (`adoptedFrom`), which can repeat run numbers.
-      if (!guest.status?.adoptedFrom?.length && stray.replicaOf !== undefined && addsNothing(stray, valid))
-        await driver.replication?.remove(ref, stray.replicaOf);
-      else await retire(parts, ref);
-      log.info({ guest: name, volume, storage }, "the volume was removed from a storage that it does not use");
-    }
+    const others = (cluster.spec.storages ?? []).filter(
+      ({ name: storage }) => !wanted.some((other) => areOnePlace(cluster, storage, other)),
+    );
+    for (const { name: storage } of others)
+      await sweepStorage(parts, guest, { vmid, volume, storage, guest: uid }, valid);
   }
+}
+
+/** Removes a volume from a storage that it does not use, unless it is newer there than the volume in use (`valid`). */
+async function sweepStorage(
+  parts: MoveParts,
+  guest: Guest,
+  ref: { readonly vmid: number; readonly volume: string; readonly storage: string; readonly guest: string },
+  valid: VolumeState,
+): Promise<void> {
+  const { node, storages, log } = parts;
+  const { vmid, volume, storage } = ref;
+  const driver = storages.of(storage);
+  if (driver === undefined || (driver.shared && guest.status?.nodeName !== node)) return;
+  // Skip a storage that cannot be read: its pool may have been removed after the volume moved off it.
+  const [stray] = await driver.inspect([ref]).catch(() => []);
+  if (stray?.partial !== undefined && !stray.exists) await driver.replication?.remove(ref, `${vmid}-0`);
+  if (stray?.exists !== true || isNewer(stray, valid)) return;
+  // Let a recreated Guest adopt the leftover disk, because only its own disks are cleaned up. Do not adopt on
+  // shared storage, which has no stamps to prove that the leftover is older than the disk in use.
+  if (!driver.shared) await adoptLeftover(parts, guest, ref);
+  if ((await driver.list()).find(({ id }) => id.vmid === vmid && id.volume === volume)?.guest !== ref.guest) return;
+  // Delete the leftover volume if it is a copy whose stamp shows that it is redundant. Otherwise keep it as a
+  // recovery point. Stamps prove nothing for a recreated Guest (`adoptedFrom`), which can repeat run numbers.
+  if (!guest.status?.adoptedFrom?.length && stray.replicaOf !== undefined && addsNothing(stray, valid))
+    await driver.replication?.remove(ref, stray.replicaOf);
+  else await retire(parts, ref);
+  log.info(
+    { guest: guest.metadata.name, volume, storage },
+    "the volume was removed from a storage that it does not use",
+  );
 }
 
 /** The volumes that this site receives as a standby. Its Guest names their former storages until the next promotion. */

@@ -78,8 +78,7 @@ export class VolumeMoves {
       locks.refresh();
     }
     for (const name of this.#journals.guests()) this.#settleLater(name);
-    for (const name of this.#moves.keys()) if (caches.guest(name)?.status?.nodeName !== node) this.#cancel(name);
-    for (const name of this.#sweeps.keys()) if (caches.guest(name) === undefined) void this.#sweeps.cancel(name);
+    this.#cancelObsolete();
     if (!mayAct || !caches.isAdopted() || !caches.readable) {
       // Without quorum or the API server, this node's guests may fail over. Cancel storage moves to shared storage, or
       // a guest's new node could repeat the move, and write to the same file.
@@ -87,12 +86,23 @@ export class VolumeMoves {
       return;
     }
     for (const guest of caches.guests()) {
-      const { name } = guest.metadata;
       if (guest.status?.nodeName === node) await this.#reconcile(guests.latest(guest), signal);
-      const fingerprint = this.#isBusy(name) ? undefined : sweepFingerprint(this.#parts, guest);
-      if (fingerprint !== undefined && this.#sweeps.isDue(name, fingerprint))
-        this.#sweeps.start(name, fingerprint, () => sweep(this.#parts, guest));
+      this.#sweepIfDue(guest);
     }
+  }
+
+  /** Cancels the moves of guests that have left this node, and the sweeps of deleted guests. */
+  #cancelObsolete(): void {
+    const { node, caches } = this.#parts;
+    for (const name of this.#moves.keys()) if (caches.guest(name)?.status?.nodeName !== node) this.#cancel(name);
+    for (const name of this.#sweeps.keys()) if (caches.guest(name) === undefined) void this.#sweeps.cancel(name);
+  }
+
+  #sweepIfDue(guest: Guest): void {
+    const { name } = guest.metadata;
+    const fingerprint = this.#isBusy(name) ? undefined : sweepFingerprint(this.#parts, guest);
+    if (fingerprint !== undefined && this.#sweeps.isDue(name, fingerprint))
+      this.#sweeps.start(name, fingerprint, () => sweep(this.#parts, guest));
   }
 
   /** Waits for all storage moves and their cleanups to end. Call it after aborting the signal given to `tick`. */
