@@ -32,6 +32,15 @@ describe("the data with which a guest would start on a node", () => {
     assert.deepEqual(kinds({ n2: [copy(3, 1, 2)] }), ["Newest", "Older", "NoCopy"]);
   });
 
+  it("are older in a copy while the spec names another storage than the disks are on", () => {
+    const status = { volumes: [{ name: "tank", storageName: "tank" }] };
+    assert.deepEqual(kinds({ volume: { storageName: "few" }, status, n2: [copy(3, 1, 2)] }), [
+      "Newest",
+      "Older",
+      "NoCopy",
+    ]);
+  });
+
   it("are the newest everywhere on a shared storage, without disks so far, or if they may begin empty", () => {
     for (const given of [{ on: ["nas"] }, { status: { volumes: [] } }, { volume: { ifMissing: "CreateEmpty" } }])
       assert.deepEqual(kinds(given), ["Newest", "Newest", "Newest"]);

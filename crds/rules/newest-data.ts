@@ -62,7 +62,9 @@ export function currentRun({ status }: Guest): number | undefined {
 /** For each node: how recent its disks or copies of the guest are, or why the guest cannot start from them. */
 export function dataByNode(guest: Guest, nodes: readonly string[], sources: DataSources): Map<string, NodeData> {
   const history = historyOf(guest, sources.inventories);
-  const withData = requiredVolumes(sources.cluster, guest).filter(({ name }) => !isNewVolume(guest, name));
+  const withData = requiredVolumes(sources.cluster, guest).flatMap(({ name }) =>
+    isNewVolume(guest, name) ? [] : name,
+  );
   const found = nodes.map((node) => [node, dataOn(node, guest, sources, history, withData)] as const);
   const older = found.flatMap(([, data]) => (data.is === "Older" ? data : []));
   const ranked = (data: UsableData): UsableData => {
@@ -161,7 +163,7 @@ function dataOn(
   guest: Guest,
   sources: DataSources,
   history: History,
-  withData: readonly GuestVolume[],
+  withData: readonly string[],
 ): NodeData {
   const report = sources.inventories.find(({ metadata }) => metadata.name === node)?.status;
   const held = disksOf(guest, report?.disks ?? []);
@@ -170,7 +172,7 @@ function dataOn(
   for (const volume of volumesOf(guest)) {
     const problem = storageProblem(node, guest, volume, sources.cluster, report);
     if (problem !== undefined) return problem;
-    if (!withData.includes(volume)) continue;
+    if (!withData.includes(volume.name)) continue;
     const disk = diskOf(volume, held);
     const isLast = wasLastUsed(node, guest, volume, disk);
     if (isLast && !isSuperseded(disk, history)) continue;
