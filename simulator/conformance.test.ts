@@ -5,9 +5,9 @@ import { basename, join } from "node:path";
 import { test } from "node:test";
 import { conformancePath, noConformanceData } from "../lib/testing/conformance.ts";
 import { LONG } from "../lib/testing/long.ts";
-import { DIFFERENCES } from "./conformance-differences.ts";
 import type { SimEvent } from "./recorder.ts";
 import { readScenario } from "./scenario.ts";
+import { DIFFERENCES } from "./testing/conformance-differences.ts";
 import { simulate } from "./world.ts";
 
 const files = (noConformanceData ? [] : ["ha", "ha-more"]).flatMap((part) =>

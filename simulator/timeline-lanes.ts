@@ -38,7 +38,6 @@ type MarkOf = (event: SimEvent) => Mark;
 
 const NODE_MARKS: Readonly<Record<string, MarkOf>> = {
   "node.self-fenced": ({ t }) => ({ t, label: "reset by its watchdog", accent: "bad" }),
-  "fence.device.confirmed": ({ t }) => ({ t, label: "switched off by its fence device", accent: "bad" }),
   "fence.acknowledged": ({ t }) => ({ t, label: "fenced: lease taken", accent: "plain" }),
   "fence.cancelled": ({ t }) => ({ t, label: "fence cancelled", accent: "plain" }),
 };

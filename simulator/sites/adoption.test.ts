@@ -17,7 +17,7 @@ import {
 } from "../../crds/index.ts";
 import { NAMESPACES } from "../../lib/kube/index.ts";
 import { CLUSTER, NAMESPACE } from "../cluster-objects.ts";
-import { GUEST, TwoSites } from "./two-sites.ts";
+import { GUEST, TwoSites } from "./testing/two-sites.ts";
 
 const key = (name) => ({ namespace: NAMESPACE, name });
 const BY_HAND = { fieldManager: "kubectl" };

@@ -3,8 +3,8 @@ import assert from "node:assert/strict";
 import { it } from "node:test";
 import { PROMOTIONS } from "../../crds/index.ts";
 import { LONG } from "../../lib/testing/long.ts";
-import { outcomeOf } from "./admin.ts";
-import { GUEST, TwoSites } from "./two-sites.ts";
+import { outcomeOf } from "./testing/admin.ts";
+import { GUEST, TwoSites } from "./testing/two-sites.ts";
 
 async function withClockAhead(site) {
   const sites = await TwoSites.mirrored({ clockAhead: site });

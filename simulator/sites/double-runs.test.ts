@@ -17,8 +17,8 @@ import {
   WITHOUT_PEER_ANNOTATION,
 } from "../../crds/index.ts";
 import { LONG } from "../../lib/testing/long.ts";
-import { confirmOff, disarm, edit, keyOf, manifestsOf, outcomeOf, reapply } from "./admin.ts";
-import { GUEST, TwoSites } from "./two-sites.ts";
+import { confirmOff, disarm, edit, keyOf, manifestsOf, outcomeOf, reapply } from "./testing/admin.ts";
+import { GUEST, TwoSites } from "./testing/two-sites.ts";
 
 const KINDS = [CLUSTERS, CLUSTER_NODES, GUESTS, HA_RESOURCES, REPLICATION_JOBS];
 const REPLICATED = { hosts: 3, service: { jobs: { a2: { interval: 10 } } } };

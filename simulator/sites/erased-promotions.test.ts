@@ -12,8 +12,8 @@ import {
   WITHOUT_PEER_ANNOTATION,
 } from "../../crds/index.ts";
 import { consent } from "../../plugin/consent/consent.ts";
-import { confirmOff, edit, keyOf, manifestsOf, outcomeOf } from "./admin.ts";
-import { GUEST, TwoSites } from "./two-sites.ts";
+import { confirmOff, edit, keyOf, manifestsOf, outcomeOf } from "./testing/admin.ts";
+import { GUEST, TwoSites } from "./testing/two-sites.ts";
 
 /** Confirms that the absent host of b is off, and waits until b has settled the etcd restore. */
 async function settleWithout(sites: TwoSites, node: string) {

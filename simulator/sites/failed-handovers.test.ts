@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
 import { findCondition, GUESTS, HA_RESOURCES, MIRRORS, PROMOTIONS } from "../../crds/index.ts";
-import { edit, outcomeOf } from "./admin.ts";
-import { GUEST, TwoSites } from "./two-sites.ts";
+import { edit, outcomeOf } from "./testing/admin.ts";
+import { GUEST, TwoSites } from "./testing/two-sites.ts";
 
 /** Hands the guest over to `to`, and takes the power of that host when a site reaches the phase. */
 async function loseHost(sites, to, phase, site) {

@@ -13,9 +13,9 @@ import {
 import { LONG } from "../../lib/testing/long.ts";
 import { takeSnapshot } from "../disks/memory-replication.ts";
 import { missingSpan } from "../disks/records.ts";
-import { disarm, edit, keyOf, outcomeOf } from "./admin.ts";
-import type { Site } from "./site.ts";
-import { GUEST, TwoSites } from "./two-sites.ts";
+import { disarm, edit, keyOf, outcomeOf } from "./testing/admin.ts";
+import type { Site } from "./testing/site.ts";
+import { GUEST, TwoSites } from "./testing/two-sites.ts";
 
 const REPLICATED = { hosts: 3, service: { jobs: { a2: { interval: 7 } } } };
 

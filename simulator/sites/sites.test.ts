@@ -15,8 +15,8 @@ import {
 import { LONG } from "../../lib/testing/long.ts";
 import { NAMESPACE } from "../cluster-objects.ts";
 import { includes } from "../disks/records.ts";
-import type { Site } from "./site.ts";
-import { GUEST, TwoSites } from "./two-sites.ts";
+import type { Site } from "./testing/site.ts";
+import { GUEST, TwoSites } from "./testing/two-sites.ts";
 
 const KEY = { namespace: NAMESPACE, name: GUEST };
 const BY_HAND = { fieldManager: "kubectl" };

@@ -1,28 +1,28 @@
 /** One of two clusters: its API server, controllers and hosts. */
 
-import { CLUSTER_PEERS, CLUSTERS, GUEST_MIRRORS, type GuestMirror } from "../../crds/index.ts";
-import type { KubeApi } from "../../lib/kube/index.ts";
-import { admit } from "../admission.ts";
-import { MemoryApi, type StoreWrite } from "../api/memory-api.ts";
-import { AUTHKEY, beginCluster, CLUSTER, NAMESPACE, RELEASE } from "../cluster-objects.ts";
-import { ControllersPod } from "../controllers-pod.ts";
-import { Corosync } from "../corosync.ts";
-import type { Disks } from "../disks/disks.ts";
-import { STORAGES, withDefaults } from "../disks/objects.ts";
-import { STORAGE } from "../disks/pool.ts";
-import type { Guests } from "../guests.ts";
-import { FenceDevices } from "../host/fence-device.ts";
-import { SimulatedNode } from "../host/node.ts";
-import { Ports } from "../host/ports.ts";
-import { Network } from "../network.ts";
-import { Process } from "../process.ts";
-import type { Random } from "../random.ts";
-import type { Recorder } from "../recorder.ts";
-import { recordingLog } from "../recording-log.ts";
-import { DEFAULT_MEASURED, type Scenario } from "../scenario.ts";
-import type { Seams } from "../seams.ts";
-import type { VirtualTime } from "../virtual-time.ts";
-import type { SiteLink } from "./link.ts";
+import { CLUSTER_PEERS, CLUSTERS, GUEST_MIRRORS, type GuestMirror } from "../../../crds/index.ts";
+import type { KubeApi } from "../../../lib/kube/index.ts";
+import { admit } from "../../admission.ts";
+import { MemoryApi, type StoreWrite } from "../../api/memory-api.ts";
+import { AUTHKEY, beginCluster, CLUSTER, NAMESPACE, RELEASE } from "../../cluster-objects.ts";
+import { ControllersPod } from "../../controllers-pod.ts";
+import { Corosync } from "../../corosync.ts";
+import type { Disks } from "../../disks/disks.ts";
+import { STORAGES, withDefaults } from "../../disks/objects.ts";
+import { STORAGE } from "../../disks/pool.ts";
+import type { Guests } from "../../guests.ts";
+import { FenceDevices } from "../../host/fence-device.ts";
+import { SimulatedNode } from "../../host/node.ts";
+import { Ports } from "../../host/ports.ts";
+import { Network } from "../../network.ts";
+import { Process } from "../../process.ts";
+import type { Random } from "../../random.ts";
+import type { Recorder } from "../../recorder.ts";
+import { recordingLog } from "../../recording-log.ts";
+import { DEFAULT_MEASURED, type Scenario } from "../../scenario.ts";
+import type { Seams } from "../../seams.ts";
+import type { VirtualTime } from "../../virtual-time.ts";
+import type { SiteLink } from "../link.ts";
 
 /** The state that both sites share. `guests` and `disks` span all hosts, so a guest running at both is detected. */
 export interface Shared {

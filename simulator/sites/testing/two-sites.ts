@@ -8,17 +8,17 @@ import {
   PROMOTIONS,
   type Promotion,
   REQUEST_ANNOTATION,
-} from "../../crds/index.ts";
-import type { StoreWrite } from "../api/memory-api.ts";
-import { NAMESPACE } from "../cluster-objects.ts";
-import { Disks, type Writer } from "../disks/disks.ts";
-import { type Content, includes } from "../disks/records.ts";
-import { Guests } from "../guests.ts";
-import { Random } from "../random.ts";
-import { Recorder } from "../recorder.ts";
-import { parseScenario, type Scenario } from "../scenario.ts";
-import { VirtualTime } from "../virtual-time.ts";
-import { SiteLink } from "./link.ts";
+} from "../../../crds/index.ts";
+import type { StoreWrite } from "../../api/memory-api.ts";
+import { NAMESPACE } from "../../cluster-objects.ts";
+import { Disks, type Writer } from "../../disks/disks.ts";
+import { type Content, includes } from "../../disks/records.ts";
+import { Guests } from "../../guests.ts";
+import { Random } from "../../random.ts";
+import { Recorder } from "../../recorder.ts";
+import { parseScenario, type Scenario } from "../../scenario.ts";
+import { VirtualTime } from "../../virtual-time.ts";
+import { SiteLink } from "../link.ts";
 import { Site } from "./site.ts";
 
 /** The mirrored guest. Its vmid is the lowest possible, so the standby assigns the same one. */

@@ -9,9 +9,9 @@ import {
   GUEST_MIRRORS,
   HOST_OFF_ANNOTATION,
   nodeLeaseName,
-} from "../../crds/index.ts";
-import { type KubeObject, LEASES, leaseTerm, NAMESPACES, type ResourceType } from "../../lib/kube/index.ts";
-import { CLUSTER, NAMESPACE } from "../cluster-objects.ts";
+} from "../../../crds/index.ts";
+import { type KubeObject, LEASES, leaseTerm, NAMESPACES, type ResourceType } from "../../../lib/kube/index.ts";
+import { CLUSTER, NAMESPACE } from "../../cluster-objects.ts";
 import type { Site } from "./site.ts";
 import type { TwoSites } from "./two-sites.ts";
 
