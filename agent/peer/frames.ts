@@ -1,5 +1,6 @@
 import type { Duplex } from "node:stream";
 import { QuorateError } from "../../lib/errors.ts";
+import { parseJson } from "../../lib/json.ts";
 import { Batches } from "./batches.ts";
 import { BLOCK_BYTES, decompress } from "./compression.ts";
 
@@ -88,11 +89,9 @@ export class FrameReader {
   async #message(length: number, silenceMs: number): Promise<unknown> {
     if (length > this.#maxMessageBytes) throw protocolError(`message of ${length} bytes`);
     const bytes = await this.#whole(length, silenceMs);
-    try {
-      return JSON.parse(bytes.toString("utf8"));
-    } catch {
-      throw protocolError("a message that is no JSON");
-    }
+    const message = parseJson(bytes.toString("utf8"));
+    if (message === undefined) throw protocolError("a message that is no JSON");
+    return message;
   }
 
   async #whole(length: number, silenceMs: number): Promise<Buffer> {

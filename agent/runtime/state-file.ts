@@ -1,4 +1,5 @@
 import { QuorateError, type Reason } from "../../lib/errors.ts";
+import { parseJson } from "../../lib/json.ts";
 import type { Host } from "../host/index.ts";
 import type { Schema } from "./schema.ts";
 
@@ -50,13 +51,9 @@ export class StateFile<T> {
   }
 
   #parse(text: string): { value?: T; problem?: string | undefined } {
-    let value: T;
-    try {
-      value = JSON.parse(text);
-    } catch {
-      // Omit the JSON parser's message: it quotes the file's content, which may be a private key.
-      return { problem: "it is not JSON" };
-    }
+    const value = parseJson(text) as T | undefined;
+    // Omit the JSON parser's message: it quotes the file's content, which may be a private key.
+    if (value === undefined) return { problem: "it is not JSON" };
     const field = this.#schema.invalidField(value);
     return field === undefined ? { value } : { problem: `${field || "its content"} is missing or invalid` };
   }

@@ -1,6 +1,6 @@
 /** The marks on the HAResources and ReplicationJobs that policies generate. Pure. */
 
-import { isRecord } from "../../lib/json.ts";
+import { parseFields } from "../../lib/json.ts";
 import { POLICY_LABEL, POLICY_SETTINGS_ANNOTATION, REMOVAL_DELAY_ANNOTATION, UNSELECTED_ANNOTATION } from "../names.ts";
 import type { KubeObject } from "../resource.ts";
 import type { HAResource } from "../types.ts";
@@ -22,12 +22,7 @@ export function isIdleAndGenerated(resource: HAResource): boolean {
 
 /** The settings that a policy last wrote to the object. */
 export function writtenSettings({ metadata }: Marked): PolicySettings {
-  try {
-    const written: unknown = JSON.parse(metadata.annotations?.[POLICY_SETTINGS_ANNOTATION] ?? "{}");
-    return isRecord(written) ? written : {};
-  } catch {
-    return {};
-  }
+  return parseFields(metadata.annotations?.[POLICY_SETTINGS_ANNOTATION]);
 }
 
 /** From when an object that its policy no longer asks for may be deleted, in Unix ms. NaN if it is not marked. */

@@ -1,4 +1,6 @@
 /** "Releases" are annotations that let a formerly mirrored Guest start. A new mirror invalidates ("spends") them. */
+
+import { parseJson } from "../../lib/json.ts";
 import type { Guest } from "../types.ts";
 import { MIRROR_ENDED_ANNOTATION, WITHOUT_PEER_ANNOTATION } from "./mirrors.ts";
 
@@ -14,12 +16,8 @@ export const RELEASE_ANNOTATIONS = [
 const MOST_SPENT_VALUES = 16;
 
 export function spentValues({ metadata }: Guest, spentKey: string): string[] {
-  try {
-    const values: unknown = JSON.parse(metadata.annotations?.[spentKey] ?? "[]");
-    return Array.isArray(values) ? values.filter((value) => typeof value === "string") : [];
-  } catch {
-    return [];
-  }
+  const values = parseJson(metadata.annotations?.[spentKey] ?? "[]");
+  return Array.isArray(values) ? values.filter((value) => typeof value === "string") : [];
 }
 
 /** The annotation patch that invalidates a Guest's `RELEASE_ANNOTATIONS`, for when the guest is mirrored again. */

@@ -1,5 +1,6 @@
 import type { ReplicationJob } from "../../crds/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
+import { parseFields } from "../../lib/json.ts";
 import { type KubeApi, PODS, type Pod } from "../../lib/kube/index.ts";
 
 type Api = Pick<KubeApi, "list" | "readText">;
@@ -37,10 +38,6 @@ function logOf(client: Api, { metadata }: Pod): Promise<string> {
 /** Extracts a replication run's log from one JSON line of an agent's log; empty unless the line is about this job. */
 function runIn(line: string, job: string, namespace: string | undefined): readonly string[] {
   if (!line.includes(`"run":[`)) return [];
-  try {
-    const entry = JSON.parse(line) as { job?: unknown; namespace?: unknown; run?: unknown };
-    return entry.job === job && entry.namespace === namespace && Array.isArray(entry.run) ? entry.run.map(String) : [];
-  } catch {
-    return [];
-  }
+  const entry = parseFields(line);
+  return entry.job === job && entry.namespace === namespace && Array.isArray(entry.run) ? entry.run.map(String) : [];
 }

@@ -2,6 +2,7 @@
 import { availableParallelism } from "node:os";
 import { createInterface } from "node:readline";
 import { QuorateError, type Reason } from "../../../lib/errors.ts";
+import { parseFields } from "../../../lib/json.ts";
 import type { Host } from "../../host/index.ts";
 import { backupOf, hostOf, type Label, type ResticSnapshot, type StoredBackup, type Summary } from "./format.ts";
 
@@ -184,11 +185,7 @@ export class Restic {
 }
 
 function parsed(line: string): Message & { message?: string } {
-  try {
-    return line.startsWith("{") ? JSON.parse(line) : {};
-  } catch {
-    return {};
-  }
+  return line.startsWith("{") ? parseFields(line) : {};
 }
 
 function reasonOf(command: string | undefined, code: number | null, output: string): keyof typeof REMEDIES {

@@ -1,5 +1,6 @@
 /** What an agent writes into the status of GuestMirrors and ClusterPeers. */
 import { classify } from "../../../lib/errors.ts";
+import { isRecord } from "../../../lib/json.ts";
 
 const LONGEST_MESSAGE = 1000;
 
@@ -8,10 +9,6 @@ export function replacing(old: unknown, wanted: unknown): unknown {
   if (!isRecord(old) || !isRecord(wanted)) return wanted ?? null;
   const keys = new Set([...Object.keys(old), ...Object.keys(wanted)]);
   return Object.fromEntries([...keys].map((key) => [key, replacing(old[key], wanted[key])]));
-}
-
-function isRecord(value: unknown): value is Readonly<Record<string, unknown>> {
-  return typeof value === "object" && value !== null && !Array.isArray(value);
 }
 
 /** Sanitizes an error for a status field, because its reason and message may come from a peer. */

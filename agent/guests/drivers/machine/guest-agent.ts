@@ -2,6 +2,7 @@ import { randomInt } from "node:crypto";
 import { once } from "node:events";
 import { connect, type Socket } from "node:net";
 import { QuorateError } from "../../../../lib/errors.ts";
+import { parseJson } from "../../../../lib/json.ts";
 import { withShortPath } from "../../../host/index.ts";
 
 /** The guest agent's socket in the machine's runtime folder. */
@@ -69,7 +70,7 @@ export class GuestAgent implements Disposable {
     const lines = (this.#unfinished + text).split("\n");
     this.#unfinished = lines.pop() ?? "";
     for (const line of lines) {
-      const answer = parsed(line.slice(line.lastIndexOf(RESET) + 1));
+      const answer = parseJson(line.slice(line.lastIndexOf(RESET) + 1)) as Answer | undefined;
       if (this.#greeting !== undefined) {
         if (answer?.return === this.#greeting) this.#greeting = undefined;
       } else if (answer?.return !== undefined) this.#waiting.shift()?.resolve(answer.return);
@@ -83,13 +84,7 @@ export class GuestAgent implements Disposable {
   }
 }
 
-function parsed(line: string): { return?: unknown; error?: { desc?: unknown } } | undefined {
-  try {
-    return JSON.parse(line);
-  } catch {
-    return undefined;
-  }
-}
+type Answer = { return?: unknown; error?: { desc?: unknown } };
 
 /** Sanitizes the guest's error text, which ends up in logs and on terminals. */
 function refused(why: unknown): QuorateError {
