@@ -11,6 +11,7 @@ import {
 } from "../../../crds/index.ts";
 import { classify } from "../../../lib/errors.ts";
 import { rfc3339 } from "../../../lib/kube/index.ts";
+import { withoutUndefined } from "../../../lib/without-undefined.ts";
 import type { Collaborators, ContextOf, NodeContext } from "../../context.ts";
 import { readGuestRecords } from "../../guests/drivers/index.ts";
 import { alignChosenCopies } from "../../guests/owner/index.ts";
@@ -137,31 +138,25 @@ export class AdoptionScanner {
   }
 
   async #findDisks(): Promise<Listing> {
-    const { clock, cluster, storage, log } = this.#options;
+    const { clock, cluster } = this.#options;
     const known = this.#disks;
     // Cache the list of disks per value of `Cluster.spec.storages`. Otherwise an empty list, made while the Cluster
     // object was missing, would still be used after the object is recreated.
     const storages = JSON.stringify(cluster()?.spec.storages ?? []);
     if (known?.storages === storages && clock.elapsedMs() - known.atMs < RESCAN_MS) return known.found;
+    const listing = await this.#listDisks();
+    this.#disks = { atMs: clock.elapsedMs(), storages, found: listing };
+    return listing;
+  }
+
+  async #listDisks(): Promise<Listing> {
+    const { cluster, storage, log } = this.#options;
     const found: FoundDisk[] = [];
     const missingStorages: string[] = [];
     for (const { name } of cluster()?.spec.storages ?? []) {
       const driver = storage(name);
       try {
-        const volumes = (await driver?.list()) ?? [];
-        const unowned = volumes.flatMap(({ id, guest }) => (guest === undefined ? id : []));
-        const states = unowned.length === 0 || driver?.examine === undefined ? [] : await driver.inspect(unowned);
-        for (const { id, guest, replicaOf } of volumes) {
-          found.push({
-            vmid: id.vmid,
-            volume: id.volume,
-            storageName: name,
-            ...(guest === undefined ? {} : { uid: guest }),
-            ...(replicaOf === undefined ? {} : { replicaOf }),
-            ...(driver?.shared === true ? { shared: true } : {}),
-            ...ageOf(states[unowned.indexOf(id)]),
-          });
-        }
+        if (driver !== undefined) found.push(...(await disksOn(name, driver)));
       } catch (error) {
         // Skip a storage that this host lacks, so that guests on the other storages can still adopt their disks.
         if (classify(error).reason !== "StorageMissing") throw error;
@@ -172,27 +167,29 @@ export class AdoptionScanner {
     const sorted = found
       .sort((a, b) => a.vmid - b.vmid || (`${a.storageName}/${a.volume}` < `${b.storageName}/${b.volume}` ? -1 : 1))
       .slice(0, MOST_DISKS);
-    const listing = { disks: sorted, ...(missingStorages.length > 0 && { missingStorages }) };
-    this.#disks = { atMs: clock.elapsedMs(), storages, found: listing };
-    return listing;
+    return { disks: sorted, ...(missingStorages.length > 0 && { missingStorages }) };
   }
+}
+
+async function disksOn(storageName: string, driver: StorageDriver): Promise<FoundDisk[]> {
+  const volumes = await driver.list();
+  const unowned = volumes.flatMap(({ id, guest }) => (guest === undefined ? id : []));
+  const states = unowned.length === 0 || driver.examine === undefined ? [] : await driver.inspect(unowned);
+  return volumes.map(({ id, guest: uid, replicaOf }) => ({
+    vmid: id.vmid,
+    volume: id.volume,
+    storageName,
+    ...withoutUndefined({ uid, replicaOf, shared: driver.shared || undefined }),
+    ...ageOf(states[unowned.indexOf(id)]),
+  }));
 }
 
 function lineageOf(storageName: string, state: VolumeState | undefined): Partial<FoundDisk> {
   if (state?.exists !== true) return {};
   const { run, sequence, final, ancestry, dataTime, sessionId, includedSessionIds } =
     diskReports([{ storageName, state }], undefined)[0] ?? {};
-  const lineage = {
-    run,
-    sequence,
-    final,
-    ancestry,
-    dataTime,
-    sessionId,
-    includedSessionIds,
-    mirrorEpoch: epochOn([state]) || undefined,
-  };
-  return Object.fromEntries(Object.entries(lineage).filter(([, value]) => value !== undefined));
+  const mirrorEpoch = epochOn([state]) || undefined;
+  return withoutUndefined({ run, sequence, final, ancestry, dataTime, sessionId, includedSessionIds, mirrorEpoch });
 }
 
 /**

@@ -182,51 +182,60 @@ export class Target {
    * @returns the copy and its Guest, or undefined if no copy remains
    */
   async #check(name: string, cluster: Cluster | undefined): Promise<Found | undefined> {
-    const { caches, clock, storages, syncCopies, report } = this.#parts;
+    const { caches, clock } = this.#parts;
     const before = await this.#stored(name);
     if (before === undefined) return void (await this.#discard(name));
-    // An interrupted start may have left a copy under a temporary name.
-    const cached = caches.guest(name);
-    const added = (cached ? storages.replicatedVolumes(cached) : []).filter(
-      (ref) => !covers(before, ref.volume, ref.storage),
-    );
-    for (const ref of before.use === "Start" ? [...before.volumes, ...added] : [])
-      await storages.of(ref.storage)?.replication?.finishRecoveryPoint(ref);
-    // Report the copy as usable again after a lack of space, so that HA retries the start.
-    const isRetryDue = clock.elapsedMs() - (syncCopies.noSpaceAt.get(name) ?? Infinity) >= AFTER_NO_SPACE_MS;
-    if (isRetryDue) syncCopies.noSpaceAt.delete(name);
+    await this.#finishStart(name, before);
     // The disks may have been adopted under another name.
     const owner = caches.guests().find((each) => owns(each, before))?.metadata.name ?? name;
     const { guest: named, reading } = await this.#read(owner, cluster);
     const guest = named && owns(named, before) ? named : undefined;
-    const [record, read] = [syncInForce(guest), afterReading(before, reading, clock.elapsedMs())];
-    const isOpen = record?.id === before.id && before.use !== "RecoveryPoint";
-    const { id, state } = guest?.status?.synchronous ?? {};
-    const wasInSync = before.wasInSync || (id === before.id && state === "InSync");
-    // The clones follow each adoption, because the next Guest may know only the uid of this one.
-    const volumes = before.volumes.map((ref) => (guest?.metadata.uid ? { ...ref, guest: guest.metadata.uid } : ref));
-    const copy = { ...(isOpen ? read : { ...before, isConfirmed: false }), wasInSync, volumes };
-    if (!isDeepStrictEqual(before, copy)) await syncCopies.set(name, copy);
-    if (
-      isRetryDue ||
-      before.isConfirmed !== copy.isConfirmed ||
-      before.doubt !== copy.doubt ||
-      wasInSync !== !!before.wasInSync
-    )
-      await report();
+    const isOpen = syncInForce(guest)?.id === before.id && before.use !== "RecoveryPoint";
+    const read = isOpen ? afterReading(before, reading, clock.elapsedMs()) : { ...before, isConfirmed: false };
+    const copy = following(guest, read);
+    await this.#save(name, before, copy);
     const found = { guest, copy };
     if (isOpen && (guest?.status?.state !== "Stopped" || (await this.#needed(found)).length > 0)) return found;
     // With `Pause`, the session of a deleted Guest continues without a record until its adoption.
     const continues = named?.status?.nodeName === undefined && pausesWithoutTarget(name, caches.jobs(), cluster);
     if (copy.use || !continues) await this.#clones.seal(copy);
     if (guest === undefined && (await this.#isRemoved(copy))) return void (await this.#discard(name));
+    return (await this.#mustStay(found)) ? found : void (await this.#retire(found));
+  }
+
+  /** An interrupted start may have left a copy under a temporary name. */
+  async #finishStart(name: string, copy: SyncCopy): Promise<void> {
+    if (copy.use !== "Start") return;
+    const { caches, storages } = this.#parts;
+    const guest = caches.guest(name);
+    const added = (guest ? storages.replicatedVolumes(guest) : []).filter(
+      (ref) => !covers(copy, ref.volume, ref.storage),
+    );
+    for (const ref of [...copy.volumes, ...added])
+      await storages.of(ref.storage)?.replication?.finishRecoveryPoint(ref);
+  }
+
+  async #save(name: string, before: SyncCopy, copy: SyncCopy): Promise<void> {
+    const { clock, syncCopies, report } = this.#parts;
+    // Report the copy as usable again after a lack of space, so that HA retries the start.
+    const isRetryDue = clock.elapsedMs() - (syncCopies.noSpaceAt.get(name) ?? Infinity) >= AFTER_NO_SPACE_MS;
+    if (isRetryDue) syncCopies.noSpaceAt.delete(name);
+    if (!isDeepStrictEqual(before, copy)) await syncCopies.set(name, copy);
+    const isReportDue =
+      before.isConfirmed !== copy.isConfirmed || before.doubt !== copy.doubt || copy.wasInSync !== !!before.wasInSync;
+    if (isRetryDue || isReportDue) await report();
+  }
+
+  /** Whether clones whose session has ended may be this node's newest data. */
+  async #mustStay(found: Found): Promise<boolean> {
+    const { guest, copy } = found;
     // Without their copies, the clones cannot be ranked.
-    if (wasInSync && placed(found).some(({ storage }) => storages.of(storage) === undefined)) return found;
+    if (copy.wasInSync && placed(found).some(({ storage }) => !this.#parts.storages.of(storage))) return true;
     // The clones of a deleted Guest stay, as its copies do, because it may be created again.
     const isNewest = guest
-      ? (await this.#startOf(guest, copy)).stamp
-      : wasInSync && (await this.#needed(found)).length > 0;
-    return isNewest && copy.use !== "RecoveryPoint" ? found : void (await this.#retire(found));
+      ? (await this.#startOf(guest, copy)).stamp !== undefined
+      : copy.wasInSync === true && (await this.#needed(found)).length > 0;
+    return isNewest && copy.use !== "RecoveryPoint";
   }
 
   /**
@@ -386,6 +395,15 @@ export class Target {
     const states = await Promise.all(refs.map((ref) => this.#parts.storages.of(ref.storage)?.inspect([ref]) ?? []));
     return states.flat();
   }
+}
+
+/** The copy with what its Guest shows of it. */
+function following(guest: Guest | undefined, copy: SyncCopy): SyncCopy {
+  const { id, state } = guest?.status?.synchronous ?? {};
+  const wasInSync = copy.wasInSync || (id === copy.id && state === "InSync");
+  // The clones follow each adoption, because the next Guest may know only the uid of this one.
+  const volumes = copy.volumes.map((ref) => (guest?.metadata.uid ? { ...ref, guest: guest.metadata.uid } : ref));
+  return { ...copy, wasInSync, volumes };
 }
 
 function owns(guest: Guest, { volumes: [first] }: SyncCopy): boolean {
