@@ -431,6 +431,7 @@ describe("a copy that has diverged is rolled back", { skip }, () => {
 });
 
 test("a copy is forwarded to an older one, and both jobs stay incremental", { skip }, async () => {
+  await lab.node("n1").storage.replication.stamp(root, stampOfRun(1, systemClock.wallMs(), "x"));
   await run(1, "n1", "n2");
   await run(2, "n1", "n3");
   await run(2, "n1", "n3");
