@@ -38,6 +38,7 @@ export { FORMER_NAMES, type FormerName, keepsName, placeOf, UPGRADE_MANAGER } fr
 export { CLUSTER_NAMESPACE_LABEL, HOST_ASSIGNED } from "./host-label.ts";
 export {
   AUTHORITIES,
+  agentUserOf,
   COROSYNC_KEYS,
   hostAccountOf,
   hostKeysOf,

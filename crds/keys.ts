@@ -11,6 +11,11 @@ export function hostKeysOf(namespace: string): string {
   return `quorate-keys.${namespace}`;
 }
 
+/** The Kubernetes user of an agent that runs on its host with a client certificate. */
+export function agentUserOf(namespace: string, node: string): string {
+  return `quorate:agent:${namespace}:${node}`;
+}
+
 /** The ServiceAccount as which an agent in a pod reads Secrets. Namespaces have no dots, so the name is unambiguous. */
 export function hostAccountOf(namespace: string, node: string): string {
   return `quorate-host.${namespace}.${node}`;

@@ -1,4 +1,6 @@
 /** Decides whether the creator of a CertificateSigningRequest may get a node's TLS certificate. Pure. */
+
+import { agentUserOf } from "../../crds/index.ts";
 import type { ParsedRequest } from "./authority.ts";
 
 /** Who created a CertificateSigningRequest. The API server fills this in, so it cannot be forged. */
@@ -23,6 +25,6 @@ export function refusalOf(
     const where = boundNode === undefined ? "a token that is bound to no node" : `a pod on node "${boundNode}"`;
     return `${where} may not have the identity of node "${asked.node}"`;
   }
-  if (username === `quorate:agent:${asked.namespace}:${asked.node}`) return undefined;
+  if (username === agentUserOf(asked.namespace, asked.node)) return undefined;
   return `user "${username}" is not the agent of node "${asked.node}" in namespace "${asked.namespace}"`;
 }

@@ -1,5 +1,6 @@
 /** The Roles of a cluster's hosts. Each lists the current ClusterNodes, so a host that leaves loses its rights. */
 import {
+  agentUserOf,
   FENCE_DEVICES_SECRET,
   type Guest,
   type GuestUserData,
@@ -80,7 +81,7 @@ function hostsOf({ namespace, nodes }: CacheSnapshot, releaseNamespace: string):
     .toSorted()
     .flatMap((node) => [
       account(releaseNamespace, hostAccountOf(namespace, node)),
-      { kind: "User", apiGroup: RBAC, name: `quorate:agent:${namespace}:${node}` },
+      { kind: "User", apiGroup: RBAC, name: agentUserOf(namespace, node) },
     ]);
 }
 

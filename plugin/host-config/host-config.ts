@@ -6,7 +6,7 @@ import { type Waiter, waitFor } from "../shared/waiting.ts";
 import "reflect-metadata";
 import * as x509 from "@peculiar/x509";
 import { dump } from "js-yaml";
-import { CLUSTER_NODES } from "../../crds/index.ts";
+import { agentUserOf, CLUSTER_NODES } from "../../crds/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
 import { CERTIFICATE_SIGNING_REQUESTS, ForbiddenError, type KubeApi } from "../../lib/kube/index.ts";
 import { type Connection, connectTo } from "../shared/connection.ts";
@@ -36,7 +36,7 @@ export async function writeHostConfig(
   const { client, namespace } = connection;
   const { node, file } = request;
   const isDeclared = (await client.get(CLUSTER_NODES, { namespace, name: node })) !== undefined;
-  const user = `quorate:agent:${namespace}:${node}`;
+  const user = agentUserOf(namespace, node);
   const cluster = clusterOf(connection, request.server);
   // Create the file before requesting the certificate: if saving failed later, Kubernetes could not revoke it.
   const output = newFile(file);
