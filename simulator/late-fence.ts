@@ -26,7 +26,6 @@ import type { Health } from "./disks/health.ts";
 import type { Guests } from "./guests.ts";
 import type { SimulatedNode } from "./host/node.ts";
 import type { Judge } from "./judge.ts";
-import type { Scenario } from "./scenario.ts";
 import type { VirtualTime } from "./virtual-time.ts";
 
 /**
@@ -47,7 +46,6 @@ const REQUEST_MS = 10_000;
 const RESOLUTION = 1_000;
 
 export interface WatchedWorld {
-  readonly scenario: Scenario;
   readonly time: VirtualTime;
   readonly api: MemoryApi;
   readonly corosync: Corosync;
@@ -58,7 +56,6 @@ export interface WatchedWorld {
   readonly pods: readonly ControllersPod[];
   /** The controllers' current leader. */
   readonly leader: ControllersPod | undefined;
-  isMember(node: string): boolean;
 }
 
 interface Wait {

@@ -24,7 +24,6 @@ export interface Home {
 /** The local volumes of the guest on one node. */
 interface Holding {
   readonly node: string;
-  readonly disks: readonly FoundDisk[];
   readonly isOwn: boolean;
   /** Whether the volumes are a mirror's standby copy. */
   readonly isStandby: boolean;
@@ -103,7 +102,7 @@ function holdingsOf(guest: Guest, disks: readonly FoundOnNode<FoundDisk>[]): Hol
     const isStandby = !isOwn && ranked.some(({ vmid, replicaOf }) => replicaOf === `${vmid}-mirror`);
     const hasAll = used.every(Boolean);
     const isUneven = hasAll && !isOneMoment && !isStandby;
-    return { node, disks, isOwn, isStandby, isComplete: hasAll && isOneMoment, isUneven, newest };
+    return { node, isOwn, isStandby, isComplete: hasAll && isOneMoment, isUneven, newest };
   });
   // Between nodes with equally new data, prefer the one with the later snapshot, from which replication continues.
   const sequence = ({ newest }: Holding) => newest?.sequence ?? 0;

@@ -29,8 +29,6 @@ export interface WatchCacheOptions<T extends KubeObject> {
   log?: Logger;
   /** The source of jitter, in [0, 1). */
   random?: (() => number) | undefined;
-  /** The interval between full lists, shortened by up to 10 % of jitter; default 10 min. */
-  relistMs?: number;
   /** The maximum duration of one watch request, which bounds how long a stream is trusted; default 30 s. */
   watchSeconds?: number;
   /** The server is probed after this long without data on the watch or any other response; default 10 s. */
@@ -38,6 +36,9 @@ export interface WatchCacheOptions<T extends KubeObject> {
   /** The timeout of the probe of a silent server; default 5 s. */
   probeTimeoutMs?: number;
 }
+
+/** The interval between full lists, shortened by up to 10 % of jitter. */
+const RELIST_MS = 600_000;
 
 const started = counter("quorate_watch_started_total", "Watches opened.", ["cache"]);
 const relisted = counter("quorate_watch_relisted_total", "Full lists fetched by a watch cache.", ["cache"]);
@@ -279,13 +280,12 @@ export class WatchCache<T extends KubeObject> {
     this.#resourceVersion = resourceVersion;
     this.#place = resourceVersion;
     if (isRestored) this.#notifyOthers(resourceVersion);
-    const relistMs = this.#options.relistMs ?? 600_000;
     // Resolve only the `relist()` calls made before this list began. Later ones need a newer list.
     const answered = this.#waiting.splice(0, asked);
     this.#relistAtMs =
       this.#waiting.length > 0
         ? Number.NEGATIVE_INFINITY
-        : this.#clock.elapsedMs() + relistMs * (1 - this.#random() / 10);
+        : this.#clock.elapsedMs() + RELIST_MS * (1 - this.#random() / 10);
     this.#isSynced = true;
     this.#predatesRestore &&= this.#waiting.length > 0;
     this.#synced.resolve();

@@ -13,13 +13,13 @@ import {
   uidsOf,
 } from "../../../crds/index.ts";
 import { classify, QuorateError } from "../../../lib/errors.ts";
+import { replacing } from "../../../lib/json.ts";
 import { ConflictError, create, execute, rfc3339 } from "../../../lib/kube/index.ts";
 import { RemoteClock } from "../../../lib/remote-clock.ts";
 import { type GuestReport, pollRequest, pollResponse } from "../../peer/index.ts";
 import { type Of, patchStatus } from "../../runtime/index.ts";
 import type { Link } from "./link/index.ts";
 import type { MirrorParts } from "./parts.ts";
-import { replacing } from "./status.ts";
 import { withVmid } from "./volumes.ts";
 
 /** Limit on the GuestMirror states in one response: half the maximum message size. The rest follow in later polls. */

@@ -79,8 +79,8 @@ export async function requireOwners(host: Host, folder: string, { idMap }: FileS
  * Makes `folder` equal to `source`, writing only the files that differ. No container may be using `folder`. Safe to
  * repeat after an interruption.
  */
-export function copyDifferences(host: Host, source: string, folder: string, signal?: AbortSignal): Promise<void> {
-  return rsync(host, source, folder, [], signal ? { signal } : {});
+export function copyDifferences(host: Host, source: string, folder: string): Promise<void> {
+  return rsync(host, source, folder, [], {});
 }
 
 /** Makes `folder` equal to `source`, which is on another storage, with rsync. Reports the bytes copied. */

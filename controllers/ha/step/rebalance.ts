@@ -18,7 +18,6 @@ import type { World } from "./world.ts";
 interface Move {
   /** The guest to move. Guests that an HARule keeps together with it move too. */
   readonly guest: string;
-  readonly source: string;
   readonly target: string;
   readonly isLive: boolean;
   readonly imbalance: number;
@@ -136,7 +135,6 @@ function allowedMoves(method: AutoRebalance["method"], world: World): Move[] {
       );
       moves.push({
         guest: id,
-        source,
         target,
         isLive: unit.every((member) => movesLive(member, world)),
         imbalance: imbalance(loads),
