@@ -57,7 +57,6 @@ export {
   afterSession,
   ancestryAfter,
   asStamp,
-  hasSessions,
   inheritedSessions,
   isInterim,
   nextStamp,
