@@ -340,7 +340,9 @@ function keeping(on: () => StoragesUnderTest): void {
 
 function lineage(on: () => StoragesUnderTest): void {
   const ran = { run: 4, sequence: 0, dataTime: "2026-11-21T00:00:00Z" };
-  const last = { run: 4, sequence: 7, final: true, dataTime: "2026-11-21T01:00:00Z" } as const;
+  /** The largest manifest that a stamp may have. */
+  const volumeNames = Array.from({ length: 64 }, (_, i) => `${i}`.padEnd(63, "x"));
+  const last = { run: 4, sequence: 7, final: true, dataTime: "2026-11-21T01:00:00Z", volumeNames } as const;
   const stamps = async (driver: StorageDriver, volume: GuestVolume) => {
     const [state] = await driver.inspect([volume]);
     return [state?.stamp, ...(state?.versions.map(({ stamp }) => stamp) ?? [])];
