@@ -22,6 +22,7 @@ const AFTERMATH_SECONDS = 70;
 /** Variants of a scenario that `make test` plays, which is named beside them. */
 const VARIANTS = Object.values({
   "cut-node": ["cut-node-fast", "cut-node-of-5", "two-of-five-lost"],
+  "volume-added-again-elsewhere": ["volume-added-again-at-failover"],
   "equal-halves": ["equal-halves-with-qdevice"],
   "leader-dies-after-take-lease": ["release-lease", "remove-lock", "set-node", "set-node-owner", "set-service"].map(
     (write) => `leader-dies-after-${write}`,
