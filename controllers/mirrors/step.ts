@@ -120,8 +120,12 @@ function yieldToPeer({ phase, epoch }: RoleState, facts: Facts): Change {
       epoch: peer.epoch,
       handover: undefined,
     };
-  if (isStandby || !isFresh || peer.phase === undefined) return undefined;
-  // The peer is a standby despite its higher mirror epoch, so this site stays primary and adopts that epoch.
+  return isStandby || !isFresh ? undefined : besideLaterStandby(phase, peer);
+}
+
+/** The role of a primary whose peer is a standby despite its higher epoch. */
+function besideLaterStandby(phase: MirrorPhase | undefined, peer: PeerStatement): Change {
+  if (peer.phase === undefined) return undefined;
   if (peer.phase === "Following") return { phase: phase === "Promoting" ? phase : "Active", epoch: peer.epoch };
   return { phase: "Demoting", epoch: peer.epoch - 1, handover: undefined };
 }

@@ -199,20 +199,23 @@ export class Holder {
     if (nodeNames[0] !== parts.node && !converts) return false;
     if (converts && provesPromotion(epochOn(own), { phase, epoch }, mirror.status?.peer)) return false;
     const isBehind = states.some((state) => epochOn([state]) < epoch);
-    if (role === "Primary" && phase === "Promoting") {
-      if (held.length > 0 && held.every(isOwn) && !isBehind) return false;
-      await this.#forwards.cancelAll((key) => key.startsWith(`${mirror.metadata.name} `));
-      await this.#atRest(mirror, signal, async () => {
-        await this.#removeUnsent(mirror);
-        await activate(volumes, epoch, parts);
-      });
-    } else if (converts) {
+    const isPromoted = held.length > 0 && held.every(isOwn) && !isBehind;
+    if (role === "Primary" && phase === "Promoting" && !isPromoted) await this.#promote(mirror, volumes, signal);
+    else if (converts) {
       await this.#atRest(mirror, signal, async () => release(await heldOf(volumes, parts), parts));
       await recordEpoch(await heldOf(volumes, parts), epoch, parts);
     } else if (isReleased(mirror) && isBehind) await recordEpoch(held, epoch, parts);
     else return false;
     await parts.report();
     return true;
+  }
+
+  async #promote(mirror: GuestMirror, volumes: readonly GuestVolume[], signal: AbortSignal): Promise<void> {
+    await this.#forwards.cancelAll((key) => key.startsWith(`${mirror.metadata.name} `));
+    await this.#atRest(mirror, signal, async () => {
+      await this.#removeUnsent(mirror);
+      await activate(volumes, mirror.status?.epoch ?? 0, this.#parts);
+    });
   }
 
   /** Destroys the stale disks of unmirrored `ifMissing: CreateEmpty` volumes, so a promoted guest gets empty ones. */
