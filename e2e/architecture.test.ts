@@ -52,6 +52,51 @@ function shippedIn(folder: string): Source[] {
   return found;
 }
 
+/** The wording and the names by which a file shows that it knows of etcd restores. */
+const RESTORE_KNOWLEDGE = [
+  /etcd.{0,20}restor|restor.{0,20}etcd|etcd backup|backup of etcd|WentBack|WENT_BACK|went-back|storeMark/,
+  /\bBarrier\b|barrier\.(isOpen|guarded)|AtBarrier|(predates|isSettling|rulesOut|reports|keptAfter)Restore/,
+  /restoreRemark|mayBeRestored|(is|was)Erased|erased(Place|Volumes)|historyTime|isSpecOutdated/,
+];
+
+/** The files that may know of etcd restores, by folder. Add none: other code relies on the barrier. */
+const MAY_KNOW_OF_RESTORES = {
+  "agent": "guest-parts host-parts node-agent",
+  "agent/cluster/membership": "leave membership",
+  "agent/guests/drivers": "device-faults guest-records guest-watch index",
+  "agent/guests/drivers/container": "hot-interfaces",
+  "agent/guests/drivers/qemu": "live-changes",
+  "agent/guests/owner": "hot-volumes",
+  "agent/ha/ledger": "barrier entries file index ledger witnesses",
+  "agent/ha/lrm": `inputs lrm-options lrm node-lease node-leases node-lrm restore-wait start-gate
+    stray-supervisor`,
+  "agent/ha/lrm/step": "lease-history lease may-start restore-wait types world",
+  "agent/protection/snapshots": "restores",
+  "agent/replication/jobs/transfer": "admission",
+  "agent/replication/mirrors": "contact exchange parts receiver volumes",
+  "agent/replication/recovery-points": "point",
+  "agent/replication/sync": "copies target",
+  "agent/storage/leftovers": "checks parts",
+  "controllers": "binding controllers",
+  "controllers/guests": "ledgers",
+  "controllers/ha": `beginning cluster-crm cluster-watch data-loss effect-writes emit-events fence-orders idle
+    index lease-regression lease-samples observer readiness revived-requests run-times
+    store-went-back view`,
+  "controllers/ha/step": `crm-step draft effects event-data events lease-observations store-went-back types
+    whereabouts world`,
+  "controllers/membership": "cluster-status desired override-risk plan rollout-types",
+  "controllers/mirrors": `conditions controller disks preflight promoted-definition promotions record site standby
+    step unplanned`,
+  "controllers/replication": "in-sync",
+  "controllers/runtime": "caches controller",
+  "crds": "index names writers",
+  "crds/rules": "destructive-requests ledger mirror-holds newest-data node-lease problems",
+  "lib/kube": "lease-holder-observer leases object-store resource-version watch-cache",
+  "plugin/fence": "fence",
+  "plugin/reports": "attention",
+  "plugin/why": "reasons",
+};
+
 describe("the architecture rules", () => {
   it("a folder with an index.ts is imported only through it", () => {
     const past = sources
@@ -253,6 +298,19 @@ describe("the architecture rules", () => {
       .filter(({ text }) => direct.test(text) || /\bexecute\b[^;]*\} from "[./]*lib\/kube\/index\.ts"/.test(text))
       .map(({ file }) => file);
     assert.deepEqual(found, []);
+  });
+
+  it("only the listed files know of etcd restores", () => {
+    const knowing = shipped
+      .filter(({ file }) => !isIn(file, "simulator") && file !== "crds/types.ts")
+      .filter(({ text }) => RESTORE_KNOWLEDGE.some((sign) => sign.test(text)))
+      .map(({ file }) => file);
+    const listed = Object.entries(MAY_KNOW_OF_RESTORES).flatMap(([folder, names]) =>
+      names.split(/\s+/).map((name) => `${folder}/${name}.ts`),
+    );
+    const unlisted = knowing.filter((file) => !listed.includes(file));
+    const obsolete = listed.filter((file) => !knowing.includes(file));
+    assert.deepEqual({ unlisted, obsolete }, { unlisted: [], obsolete: [] });
   });
 
   it("a function has at most 70 lines", () => {
