@@ -61,7 +61,7 @@ const RESTORE_KNOWLEDGE = [
 
 /** The files that may know of etcd restores, by folder. Add none: other code relies on the barrier. */
 const MAY_KNOW_OF_RESTORES = {
-  "agent": "guest-parts host-parts node-agent",
+  agent: "guest-parts host-parts node-agent",
   "agent/cluster/membership": "leave membership",
   "agent/guests/drivers": "device-faults guest-records guest-watch index",
   "agent/guests/drivers/container": "hot-interfaces",
@@ -77,7 +77,7 @@ const MAY_KNOW_OF_RESTORES = {
   "agent/replication/recovery-points": "point",
   "agent/replication/sync": "copies target",
   "agent/storage/leftovers": "checks parts",
-  "controllers": "binding controllers",
+  controllers: "binding controllers",
   "controllers/guests": "ledgers",
   "controllers/ha": `beginning cluster-crm cluster-watch data-loss effect-writes emit-events fence-orders idle
     index lease-regression lease-samples observer readiness revived-requests run-times
@@ -89,7 +89,7 @@ const MAY_KNOW_OF_RESTORES = {
     step unplanned`,
   "controllers/replication": "in-sync",
   "controllers/runtime": "caches controller",
-  "crds": "index names writers",
+  crds: "index names writers",
   "crds/rules": "destructive-requests ledger mirror-holds newest-data node-lease problems",
   "lib/kube": "lease-holder-observer leases object-store resource-version watch-cache",
   "plugin/fence": "fence",

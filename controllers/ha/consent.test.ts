@@ -3,7 +3,7 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { findCondition, GUESTS, GUESTS_ANNOTATION, HA_RESOURCES, LEDGER_ANNOTATION } from "../../crds/index.ts";
+import { findCondition, GUESTS_ANNOTATION, HA_RESOURCES } from "../../crds/index.ts";
 import { registry } from "../../lib/kube/index.ts";
 import { consent } from "../../plugin/consent/consent.ts";
 import { CrmWorld, memoryServer } from "./testing/index.ts";

@@ -99,7 +99,7 @@ function limitsOf(
   const end = Math.min(sources.ranUntil(node, metadata.name), wroteUntil ?? Infinity);
   const maxAge = maxDataAgeOf(resource, jobs);
   const byAge = maxAge === undefined ? undefined : end - maxAge * 1000;
-  // A job can be deleted or edited after its source has failed. Sources of 0.2.0 do not write the status field.
+  // A job can be deleted or edited after its source has failed.
   if (guest.status?.pausesWithoutTarget || pausesWithoutTarget(guest, jobs, sources.cluster))
     return { ...limitByPause(guest, found, sources, byAge), isLimitedByPause: true };
   const byHidden = limitByHiddenData(guest, found, sources);

@@ -267,7 +267,7 @@ export function atTarget(migration: Migration, record: GuestRecord): MigrationVe
 
 /**
  * Evaluates a Migration of a non-HA guest that is already bound to the target. The CRM's state is not enough: it shows
- * a failed start merely as Stopped, and older agents report no result. So this reads Guest.status too.
+ * a failed start merely as Stopped. So this reads Guest.status too.
  */
 export function arrivedWithoutHa(
   migration: Migration,

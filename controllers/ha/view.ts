@@ -144,7 +144,6 @@ function nodeView(name: string, input: ViewInput): NodeView {
     ...(guestsWait && { guestsWait }),
     ...(lease === undefined && { joined: mayHaveJoined(node, objects) ? "Unknown" : "Never" }),
     ...watchdogProblem(node),
-    ...(!objects.inventories.some(({ metadata }) => metadata.name === name) && { withoutInventory: true }),
     ...loadOf(node),
   };
 }

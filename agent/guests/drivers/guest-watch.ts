@@ -159,18 +159,22 @@ export class GuestWatch extends GuestPoll {
    * outside the agent or by an earlier release, or Guest.status was lost.
    */
   #run(guest: Guest, running: boolean, startedAt: string | undefined): RunStatus {
-    const { node, areInDoubt, runOnDisks } = this.#options;
+    const { node, runOnDisks } = this.#options;
     const { run, lastNodeName, startTime, volumes = [] } = guest.status ?? {};
     const isCounted = volumes.length > 0 && !this.#options.migrations.has(guest.metadata.name);
     const onDisks = runOnDisks(guest);
-    // An etcd restore can hide that a stopped guest has run elsewhere. A new run would make these disks the newest.
-    const mayHaveLeft = !running && (lastNodeName !== node || areInDoubt() || onDisks > (run?.number ?? 0));
-    if (!isCounted || mayHaveLeft) return run === undefined ? {} : { run };
+    if (!isCounted || (!running && this.#mayHaveLeft(guest, onDisks))) return run === undefined ? {} : { run };
     const number = currentRun(guest) ?? 0;
     const isUncounted = running && this.#isUnrecordedStart(guest, startedAt);
     const isValid = number > 0 && number >= onDisks && lastNodeName === node && !isUncounted;
     if (running && !isValid) return this.#newRun(guest, startedAt ?? startTime);
     return { run: runStatus(isValid ? number : this.#nextRun(guest), startedAt ?? startTime) };
+  }
+
+  /** An etcd restore can hide that a stopped guest has run elsewhere. A new run would make these disks the newest. */
+  #mayHaveLeft({ status }: Guest, runOnDisks: number): boolean {
+    const { node, areInDoubt } = this.#options;
+    return status?.lastNodeName !== node || areInDoubt() || runOnDisks > (status.run?.number ?? 0);
   }
 
   /** Whether a running guest has started since its status was written, and not through `recordStart`. */
@@ -305,17 +309,13 @@ export class GuestWatch extends GuestPoll {
       stoppedRemark: restoreRemark(this.#options.cluster()),
       ...(running ? health.of(guest) : {}),
     };
-    // Clear `status.addresses` with an empty list. Each node has its own field manager, so omitting the field would
-    // keep the addresses that the guest's previous node wrote.
-    const known = facts.details?.addresses ?? (state === "Stopped" ? [] : (guest.status?.addresses ?? []));
-    const addresses = known.length > 0 || guest.status?.addresses !== undefined ? { addresses: [...known] } : {};
     // Take the volumes from Guest.status and this host's record, not the spec, whose volumes may have no disk yet.
     const complete = await this.#options.guestRecords.complete(guest, running);
     const { volumes = [], hardware } = complete.status ?? {};
     const { findings, ...moves } = this.#options.moveReports.of(complete);
     return {
       observedGeneration: generation,
-      kind: guest.spec.machine !== undefined ? "Machine" : guest.spec.container !== undefined ? "Container" : "Service",
+      kind: kindOf(guest),
       state,
       // Where the guest runs, or ran last. That node's disks hold the newest data.
       lastNodeName: running ? this.#options.node : (guest.status?.lastNodeName ?? this.#options.node),
@@ -325,7 +325,7 @@ export class GuestWatch extends GuestPoll {
       ...this.#run(complete, running, startedAt),
       ...(volumes.length === 0 ? {} : { volumes }),
       ...(hardware === undefined ? {} : { hardware }),
-      ...addresses,
+      ...addressesOf(guest, state, facts.details?.addresses),
       ...moves,
       conditions: [...guestFindings(guest, facts), ...findings].map((each) =>
         conditionOf(each, beginsHalt(guest, state, each) ? [] : guest.status?.conditions, generation, wall),
@@ -347,6 +347,24 @@ export class GuestWatch extends GuestPoll {
     if (status.volumes?.some(isStale))
       await patchStatus(this.#options, GUESTS, written, { volumes: status.volumes }, written.metadata);
   }
+}
+
+function kindOf({ spec }: Guest): NonNullable<GuestStatus["kind"]> {
+  if (spec.machine !== undefined) return "Machine";
+  return spec.container === undefined ? "Service" : "Container";
+}
+
+/**
+ * Clears `status.addresses` with an empty list. Each node has its own field manager, so omitting the field would keep
+ * the addresses that the guest's previous node wrote.
+ */
+function addressesOf(
+  { status }: Guest,
+  state: GuestState,
+  reported: Readonly<GuestStatus["addresses"]>,
+): Pick<GuestStatus, "addresses"> {
+  const known = reported ?? (state === "Stopped" ? [] : (status?.addresses ?? []));
+  return known.length > 0 || status?.addresses !== undefined ? { addresses: [...known] } : {};
 }
 
 function withoutTimesAndMessages(json = ""): string {

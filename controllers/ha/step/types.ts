@@ -263,10 +263,6 @@ export interface NodeView {
   readonly hardwareFencing: boolean;
   /** The node's guests do not fail over automatically, because of `spec.fencing.afterSuccess: None`. */
   readonly guestsWait?: boolean;
-  /** The node's agent writes no DiskInventory, so the CRM cannot verify that a move from it sends the newest data. */
-  readonly withoutInventory?: boolean;
-  /** The node's agent is too old for live migration. */
-  readonly withoutLiveMoves?: true;
   /**
    * Guests that the node's Lease lists only because of a live migration to or from the node. Once the node is fenced,
    * these entries do not keep the guests from starting elsewhere.
