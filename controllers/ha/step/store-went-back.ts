@@ -64,7 +64,10 @@ function firstWaitedFor(since: Milliseconds, world: World): string | undefined {
   const [stranger] = world.view.strangers ?? [];
   if (stranger !== undefined)
     return `node ${stranger} is in the hosts' corosync configuration and has no ClusterNode, so guests may run on it: apply its ClusterNode again`;
-  for (const name of Object.keys(world.view.nodes).sort()) {
+  // The wait for a node that never joined has no remedy, so it must not hide one that has.
+  const isUnjoined = (name: string) => Number(named(world.view.nodes, name)?.joined === "Never");
+  const names = Object.keys(world.view.nodes).sort();
+  for (const name of names.sort((a, b) => isUnjoined(a) - isUnjoined(b))) {
     const waitsFor = waitedForOf(name, since, world);
     if (waitsFor !== undefined) return waitsFor;
   }
