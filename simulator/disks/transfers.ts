@@ -1,6 +1,6 @@
-/** The replication network. Connections, certificates and streams are simulated; the request handler is real. */
+/** The replication network. Connections, certificates and streams are simulated; the schemas and the handler are real. */
 import type { ShutdownLink } from "../../agent/ha/shutdown/index.ts";
-import { SILENCE_MS } from "../../agent/peer/index.ts";
+import { parseRequest, parseResult, SILENCE_MS } from "../../agent/peer/index.ts";
 import type { ReplicationTarget, Transport, VolumeStream } from "../../agent/replication/jobs/index.ts";
 import {
   answer,
@@ -141,7 +141,7 @@ export class Transfers {
     }
     const connection = { addresses: { local: "" } } as Connection;
     const answered = server.answer(
-      request,
+      parseRequest(request),
       { connection, ...(sending && { receiveStream: receiving(server.agent, sending) }) },
       from,
     );
@@ -149,7 +149,7 @@ export class Transfers {
     try {
       const result = await Promise.race([answered, silence(agent, isReachable, over.signal)]);
       if (!isReachable()) await silence(agent, () => false, over.signal);
-      return result;
+      return parseResult(request.op, result);
     } catch (error) {
       throw classify(error);
     } finally {
