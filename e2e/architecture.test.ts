@@ -120,7 +120,7 @@ describe("the architecture rules", () => {
         only: [
           /^crds\//,
           /^lib\/kube\/index\.ts$/,
-          /^lib\/(errors|json|memo|named|timestamp)\.ts$/,
+          /^lib\/(errors|json|memo|named|timestamp|without-undefined)\.ts$/,
           /^lib\/schedule\/index\.ts$/,
           /^node:(fs|path|util)$/,
           /^(js-yaml|json-schema-to-typescript)$/,

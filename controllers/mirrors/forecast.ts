@@ -8,6 +8,7 @@ import {
   type Promotion,
   type Written,
 } from "../../crds/index.ts";
+import { withoutUndefined } from "../../lib/without-undefined.ts";
 import { counted, listed } from "../counted.ts";
 import { inStartOrder } from "./order.ts";
 import {
@@ -77,16 +78,12 @@ export function forecastPromotion(
   );
 }
 
-function forecast(
-  site: Site,
-  record: GuestMirror,
-  { type, acceptDataAgeSeconds = Infinity }: ForecastRequest,
-): PromotionForecast {
+function forecast(site: Site, record: GuestMirror, asked: ForecastRequest): PromotionForecast {
   const {
     metadata: { name },
     status = {},
   } = record;
-  const isPlanned = type === "Planned";
+  const isPlanned = asked.type === "Planned";
   const blocked = (obstacle: Obstacle) => ({ name, outcome: "Blocked", obstacle, warnings: [] }) as const;
   const definition = definitionOrWhy(site, record, isPlanned);
   const refusal = preflight(site, record, isPlanned);
@@ -96,27 +93,37 @@ function forecast(
   if (node === undefined || (!isPlanned && dataTime === undefined && status.phase !== "Active"))
     return blocked(refusal ?? { reason: "NoCopy", message: "no node with a copy of it is online" });
   const start = definition.isStarted ? startFrom(site, record, definition, node) : node;
-  const isOld = !isPlanned && status.role !== "Primary" && dataTime !== undefined;
   const obstacle =
-    refusal ??
-    (typeof start === "object" ? start : undefined) ??
-    (isPlanned ? awayPeer(site, record) : undefined) ??
-    awaitsNewerDisks(site, record, isPlanned) ??
-    recoveredTooOld(site, record, acceptDataAgeSeconds, site.wallMs) ??
-    (isOld ? tooOld(dataTime, acceptDataAgeSeconds, site.wallMs, site.wallMs) : undefined);
-  const guest = newGuest(record, definition);
+    refusal ?? (typeof start === "object" ? start : undefined) ?? whyNotNow(site, record, asked, dataTime);
+  const outcome = definition.isStarted ? "Started" : "Promoted";
   return {
     name,
-    outcome: obstacle ? "Blocked" : definition.isStarted ? "Started" : "Promoted",
+    outcome: obstacle ? "Blocked" : outcome,
+    ...withoutUndefined({ dataTime, obstacle }),
     ...(typeof start === "string" && { nodeName: start }),
-    ...(dataTime !== undefined && { dataTime }),
-    ...(obstacle && { obstacle }),
     warnings: [
       ...(!isPlanned && isConnected(site, peerOf(site, record)) ? ["the peer is up, and must be off"] : []),
       ...lacks(site, record, definition, node),
     ],
-    ...(!site.guests.has(name) && { newGuest: guest }),
+    ...(!site.guests.has(name) && { newGuest: newGuest(record, definition) }),
   };
+}
+
+/** The obstacles that depend on the peer, on silent nodes, or on the age of the copy. */
+function whyNotNow(
+  site: Site,
+  record: GuestMirror,
+  { type, acceptDataAgeSeconds = Infinity }: ForecastRequest,
+  dataTime: string | undefined,
+): Obstacle | undefined {
+  const isPlanned = type === "Planned";
+  const isOld = !isPlanned && record.status?.role !== "Primary" && dataTime !== undefined;
+  return (
+    (isPlanned ? awayPeer(site, record) : undefined) ??
+    awaitsNewerDisks(site, record, isPlanned) ??
+    recoveredTooOld(site, record, acceptDataAgeSeconds, site.wallMs) ??
+    (isOld ? tooOld(dataTime, acceptDataAgeSeconds, site.wallMs, site.wallMs) : undefined)
+  );
 }
 
 function awayPeer(site: Site, record: GuestMirror): Obstacle | undefined {

@@ -41,7 +41,10 @@ export function preflight(site: Site, record: GuestMirror, isPlanned: boolean): 
   if ("reason" in definition || (role !== "Primary" && dataTime === undefined)) return noCopy(record, definition);
   const needsPeer = isPlanned && !(role === "Primary" && isCleared(record, site.cluster, site.liveBoots));
   if (needsPeer && peer?.obstacle !== undefined && isConnected(site, peerOf(site, record))) return peerNotReady(record);
-  if (!definition.isStarted) return undefined;
+  return definition.isStarted ? whyNoStart(site, record, definition, isPlanned) : undefined;
+}
+
+function whyNoStart(site: Site, record: GuestMirror, definition: MirroredDefinition, isPlanned: boolean) {
   if (isDisarmed(site) && haSpecHere(site, record.metadata.name, definition) !== undefined)
     return {
       reason: "Disarmed",
@@ -172,10 +175,13 @@ function placed(site: Site, guest: Guest, ha: HAResource["spec"] | undefined, no
   const misfit =
     whyNotStartable(guest, site.nodes.find(({ metadata }) => metadata.name === node) ?? { metadata: { name: node } }) ??
     (watchdog && `cannot arm its watchdog: ${watchdog}`);
-  if (ha === undefined || ha.maxRelocations === 0) return misfit ? cannot(misfit) : node;
-  const tried = { node, triedNodes: misfit ? [node] : [] };
-  const chosen = place(name, tried, misfit ? "retry" : "stay", worldOf(state, view)).node ?? node;
-  return misfit && chosen === node ? cannot(misfit) : chosen;
+  const choose = (why: "retry" | "stay", triedNodes: string[]) =>
+    ha === undefined || ha.maxRelocations === 0
+      ? node
+      : (place(name, { node, triedNodes }, why, worldOf(state, view)).node ?? node);
+  if (!misfit) return choose("stay", []);
+  const chosen = choose("retry", [node]);
+  return chosen === node ? cannot(misfit) : chosen;
 }
 
 function asPromoted(record: GuestMirror, definition: MirroredDefinition, node: string): Guest {

@@ -1,5 +1,6 @@
 /** What controllers, agents and the plugin share about mirrors (docs/internals/mirror-protocol.md). Pure. */
 
+import { withoutUndefined } from "../../lib/without-undefined.ts";
 import type {
   ClusterPeer,
   Guest,
@@ -87,23 +88,14 @@ export function statementOf(mirror: GuestMirror, guest: Guest | undefined): Stat
   // only the final snapshot that it sent for the peer's planned promotion.
   const isOfThisRole =
     role === "Primary" ? sent?.epoch === epoch : handover !== undefined && sent?.handover === handover;
+  const snapshotName = isOfThisRole ? sent?.snapshotName : undefined;
+  const state = { role, phase, nodeName, dataTime, snapshotName, mirrorName, settings, definition };
+  const requests = { request, catchUp: catchUp || undefined, caughtUp, obstacle, refusal };
   return {
     epoch,
     running,
-    ...(role && { role }),
-    ...(phase && { phase }),
-    ...(request && { request }),
-    ...(catchUp && { catchUp }),
-    ...(caughtUp && { caughtUp }),
-    ...(obstacle && { obstacle }),
+    ...withoutUndefined({ ...state, ...requests }),
     ...(mirror.status?.needsDefinition && { needsDefinition: true }),
-    ...(nodeName && { nodeName }),
-    ...(refusal && { refusal }),
-    ...(dataTime && { dataTime }),
-    ...(sent && isOfThisRole && { snapshotName: sent.snapshotName }),
-    ...(mirrorName && { mirrorName }),
-    ...(settings && { settings }),
-    ...(definition && { definition }),
   };
 }
 
