@@ -100,14 +100,13 @@ export class Keeper {
 
   /** Continues with the last keeper's state, if that is from this boot. */
   #takeOver(stored: StoredState | undefined, last: Proof | undefined): void {
-    const { log, bootId } = this.#parts;
     // Even without a state file, the watchdog counts as armed if it is active and a keeper has petted it since boot.
     const isLeft = stored === undefined && last !== undefined && this.#watchdog.facts().active === true;
     // The last keeper may have ended before it could write that the host must reset.
-    if (stored?.bootId === bootId) this.#state = { ...stored, ...(last?.expiring && { expiring: true }) };
+    if (stored?.bootId === this.#parts.bootId) this.#state = { ...stored, ...(last?.expiring && { expiring: true }) };
     else if (this.#watchdog.isOpen || isLeft) this.#assumeArmed("is gone", last);
     else if (stored?.armed === true)
-      log.warn({ since: stored.since }, "the watchdog was last armed in an earlier boot, and is not armed");
+      this.#parts.log.warn({ since: stored.since }, "the watchdog was last armed in an earlier boot, and is not armed");
   }
 
   /** Treats the watchdog as armed. Used if it is open or active, but the state file is missing or unreadable. */
@@ -366,8 +365,8 @@ export class Keeper {
 
   #status(): KeeperStatus {
     const { armed, expiring, since, override } = this.#state;
-    const device = this.#deviceStatus();
-    const error = this.#error ?? this.#watchdog.unfitness?.message;
+    const { identity, nowayout } = this.#watchdog.facts();
+    const { timeoutSeconds, isHeld, unfitness, petAtMs } = this.#watchdog;
     const { leaseMaxAgeMilliseconds: leaseMaxAgeMs } = this.#parts.config;
     const livesByLease = armed && !expiring && !this.#hasFreshProof() && this.#isLeaseFresh();
     return {
@@ -377,30 +376,22 @@ export class Keeper {
       armed: armed || this.#unreadable !== undefined || this.#command === "arm" || this.#command === "disarm",
       expiring,
       ...(this.#state.outlived === true ? { outlived: true } : {}),
-      ...device,
+      device: this.#parts.config.device,
+      askedSeconds: this.#parts.config.timeoutSeconds,
       quorate: this.#hasFreshProof(),
+      held: isHeld,
       ...(leaseMaxAgeMs === undefined ? {} : { leaseMaxAgeMs }),
       ...(livesByLease ? { livesByLease } : {}),
       ...(this.#isSettling ? { settling: true } : {}),
       ...(override === undefined ? {} : { overrideExpirationTime: override.expirationTime }),
       ...(armed ? { since } : {}),
-      ...(this.#proofAtMs === undefined ? {} : { proofAgeMs: this.#ageMs(this.#proofAtMs) }),
-      ...(error === undefined ? {} : { error }),
-    };
-  }
-
-  #deviceStatus() {
-    const { identity, nowayout } = this.#watchdog.facts();
-    const { timeoutSeconds, isHeld, petAtMs } = this.#watchdog;
-    return {
-      device: this.#parts.config.device,
-      askedSeconds: this.#parts.config.timeoutSeconds,
-      held: isHeld,
       ...(identity === undefined ? {} : { identity }),
       // Omit the timeout while disarming, so that the agent stops relying on a watchdog that may close at any moment.
       ...(timeoutSeconds === undefined || this.#command === "disarm" ? {} : { timeoutSeconds }),
       ...(nowayout === undefined ? {} : { nowayout }),
+      ...(this.#proofAtMs === undefined ? {} : { proofAgeMs: this.#ageMs(this.#proofAtMs) }),
       ...(petAtMs === undefined ? {} : { petAgeMs: this.#ageMs(petAtMs) }),
+      error: this.#error ?? unfitness?.message,
     };
   }
 

@@ -86,7 +86,7 @@ export interface KeeperStatus {
   overrideExpirationTime?: string;
   /** Whether systemd also holds the watchdog device open. Otherwise a keeper crash closes it, restarting its timer. */
   held: boolean;
-  error?: string;
+  error?: string | undefined;
 }
 
 export interface QuorumReply {

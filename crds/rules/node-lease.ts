@@ -210,8 +210,7 @@ export function reportLater(report: string, milliseconds: number): string {
 export function parseNodeMembership(annotation: string | undefined): NodeMembership | undefined {
   const value = annotation === undefined ? undefined : parseObject(annotation);
   if (value === undefined) return undefined;
-  const { ringId, quorate, members, nodeId, names, ageMilliseconds, qdeviceVotes, contactMilliseconds, silences } =
-    value;
+  const { ringId, quorate, members, nodeId, names } = value;
   if (typeof ringId !== "string" || typeof quorate !== "boolean" || !isId(nodeId)) return undefined;
   if (!Array.isArray(members) || !members.every(isId)) return undefined;
   if (names !== undefined && !(isNames(names) && names.length === members.length)) return undefined;
@@ -221,12 +220,20 @@ export function parseNodeMembership(annotation: string | undefined): NodeMembers
     members,
     nodeId,
     ...(names === undefined ? {} : { names }),
-    ...(isNames(value.absent) ? { absent: value.absent } : {}),
-    ...(isAge(ageMilliseconds) ? { ageMilliseconds } : {}),
-    ...(isId(qdeviceVotes) ? { qdeviceVotes } : {}),
-    ...(isId(contactMilliseconds) ? { contactMilliseconds } : {}),
-    ...(isAges(silences) ? { silences } : {}),
-    ...(isNames(value.vacant) ? { vacant: value.vacant } : {}),
+    ...validDetails(value),
+  };
+}
+
+/** The optional fields of a membership report. A malformed one counts as absent. */
+function validDetails(report: Readonly<Record<string, unknown>>): Partial<NodeMembership> {
+  const { absent, ageMilliseconds, qdeviceVotes, contactMilliseconds, silences, vacant } = report;
+  return {
+    ...(isNames(absent) && { absent }),
+    ...(isAge(ageMilliseconds) && { ageMilliseconds }),
+    ...(isId(qdeviceVotes) && { qdeviceVotes }),
+    ...(isId(contactMilliseconds) && { contactMilliseconds }),
+    ...(isAges(silences) && { silences }),
+    ...(isNames(vacant) && { vacant }),
   };
 }
 

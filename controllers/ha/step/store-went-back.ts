@@ -8,7 +8,15 @@ import type { AnyChange, Change, GuestChange } from "./change.ts";
 import { dataOn, hasNewest, holderOfNewest } from "./data.ts";
 import { isSuspended } from "./disarm.ts";
 import { haEvent } from "./events.ts";
-import type { CrmEffect, DecidedState, GuestRecord, GuestView, Milliseconds, StoreWentBackRecord } from "./types.ts";
+import type {
+  CrmEffect,
+  DecidedState,
+  GuestRecord,
+  GuestView,
+  Milliseconds,
+  NodeView,
+  StoreWentBackRecord,
+} from "./types.ts";
 import type { World } from "./world.ts";
 
 /** If an agent still reports an etcd restore this long after the CRM handled it, the CRM handles it again. */
@@ -80,15 +88,7 @@ function waitedForOf(name: string, since: Milliseconds, world: World): string | 
   const node = named(world.view.nodes, name);
   if (node === undefined) return undefined;
   // An agent without quorum lists its guests in a released Lease, and its host cannot be confirmed off.
-  if (node.member || node.agentAlive || node.spokeAt !== undefined) {
-    if (node.spokeAt === undefined || node.spokeAt <= since)
-      return `the agent of node ${name} has yet to renew its Lease; if this lasts for minutes, restart the agent, or power the host off`;
-    if (!node.member && !node.agentAlive && world.now - since < (node.fenceTime ?? 0))
-      return `node ${name} has no quorum, and may yet rejoin`;
-    return node.guests === undefined
-      ? `the agent of node ${name} does not report which guests run there; update it, or power the host off`
-      : undefined;
-  }
+  if (node.member || node.agentAlive || node.spokeAt !== undefined) return awaitedReport(name, node, since, world);
   if (node.fence.confirmedOff === true) return undefined;
   // The members' reports may yet show that the node joined after the backup.
   if (node.joined === "Never" && node.fenceTime !== undefined)
@@ -98,6 +98,16 @@ function waitedForOf(name: string, since: Milliseconds, world: World): string | 
     ? "delete its ClusterNode, as docs/how-to/cluster.md#a-dead-node describes"
     : `confirm that: kubectl quorate confirm-off ${name}`;
   return `node ${name} is not there, and guests may run on it without a watchdog, or have their newest data only there. Bring the node back, or make sure that it is off and ${remedy}`;
+}
+
+function awaitedReport(name: string, node: NodeView, since: Milliseconds, { now }: World): string | undefined {
+  if (node.spokeAt === undefined || node.spokeAt <= since)
+    return `the agent of node ${name} has yet to renew its Lease; if this lasts for minutes, restart the agent, or power the host off`;
+  if (!node.member && !node.agentAlive && now - since < (node.fenceTime ?? 0))
+    return `node ${name} has no quorum, and may yet rejoin`;
+  return node.guests === undefined
+    ? `the agent of node ${name} does not report which guests run there; update it, or power the host off`
+    : undefined;
 }
 
 function settle(world: World): readonly AnyChange[] {
@@ -130,43 +140,39 @@ function adoptReportedState(guest: string, world: World): GuestChange {
   const asked = { guest, record: { guarded: false }, reissuesCommand: true, data: { newest: true } } as const;
   const record = world.guests.get(guest);
   const view = named(world.view.guests, guest);
-  const [node, ...others] = view?.runsOn ?? [];
-  if (record !== undefined && view !== undefined && isOnDemand(view.withoutHa)) {
-    // After an etcd restore, record a manually controlled guest where and as the agents report it. Its restored start
-    // or stop command is outdated, and must not be executed.
-    const on = others.length > 0 ? view.owner : (node ?? nodeOfStopped(guest, view, world));
-    const to = view.runsOn?.includes(on) === true ? "Started" : "Stopped";
-    return {
-      guest,
-      to,
-      observed: true,
-      data: asked.data,
-      record: { node: on, desiredState: to },
-      ...(on !== view.owner && { bind: on }),
-    };
-  }
   if (record === undefined) return asked;
   if (view === undefined) return { ...asked, ...locateWithoutGuest(guest, record, world) };
-  if (node === undefined) {
-    const data = dataOn(guest, record.node, world);
-    const hasRunElsewhere = data?.is === "Older" && data.isOutdated === true;
-    // An etcd restore may bind a guest to a node with outdated disks. State `RequestStart` chooses its node again.
-    const wouldStart = view.requested === "Started" && !STAYS.has(record.state);
-    // A move writes the HAResource and the Guest in turn, so the backup may contain only one of these writes.
-    // `Recovery` follows the Guest by itself, and users may rebind guests while HA is suspended.
-    const keepsBinding = record.withoutHa || ["Error", "Recovery"].includes(record.state) || isSuspended(world);
-    const isTorn = view.owner !== record.node && !keepsBinding;
-    return {
-      ...asked,
-      ...(isTorn && { bind: record.node }),
-      ...(hasRunElsewhere && wouldStart && { to: "RequestStart" }),
-    };
-  }
-  if (others.length > 0) {
-    const events = [haEvent("guest.runs-twice", guest, { nodes: [node, ...others].join(", ") })];
-    return record.state === "Error" ? { ...asked, events } : { ...asked, events, to: "Error" };
-  }
-  const bound = view.owner === node ? asked : { ...asked, bind: node };
+  if (isOnDemand(view.withoutHa)) return adoptOnDemand(guest, view, world);
+  const [node, ...others] = view.runsOn ?? [];
+  if (node === undefined) return { ...asked, ...adoptStopped(guest, record, view, world) };
+  if (others.length === 0) return { ...asked, ...adoptRunning(guest, node, record, view) };
+  const events = [haEvent("guest.runs-twice", guest, { nodes: [node, ...others].join(", ") })];
+  return record.state === "Error" ? { ...asked, events } : { ...asked, events, to: "Error" };
+}
+
+/** Records a manually controlled guest as the agents report it. Its restored command must not be executed. */
+function adoptOnDemand(guest: string, view: GuestView, world: World): GuestChange {
+  const [node, ...others] = view.runsOn ?? [];
+  const on = others.length > 0 ? view.owner : (node ?? nodeOfStopped(guest, view, world));
+  const to = view.runsOn?.includes(on) === true ? "Started" : "Stopped";
+  const record = { node: on, desiredState: to } as const;
+  return { guest, to, observed: true, data: { newest: true }, record, ...(on !== view.owner && { bind: on }) };
+}
+
+function adoptStopped(guest: string, record: GuestRecord, view: GuestView, world: World): Change {
+  const data = dataOn(guest, record.node, world);
+  const hasRunElsewhere = data?.is === "Older" && data.isOutdated === true;
+  // An etcd restore may bind a guest to a node with outdated disks. State `RequestStart` chooses its node again.
+  const wouldStart = view.requested === "Started" && !STAYS.has(record.state);
+  // A move writes the HAResource and the Guest in turn, so the backup may contain only one of these writes.
+  // `Recovery` follows the Guest by itself, and users may rebind guests while HA is suspended.
+  const keepsBinding = record.withoutHa || ["Error", "Recovery"].includes(record.state) || isSuspended(world);
+  const isTorn = view.owner !== record.node && !keepsBinding;
+  return { ...(isTorn && { bind: record.node }), ...(hasRunElsewhere && wouldStart && { to: "RequestStart" }) };
+}
+
+function adoptRunning(guest: string, node: string, record: GuestRecord, view: GuestView): Change {
+  const bound = view.owner === node ? {} : { bind: node };
   if (record.node === node && !UNDER_WAY.has(record.state)) return bound;
   return {
     ...bound,
