@@ -1,5 +1,14 @@
 /** The invariant data.unused: a guest that should run stays down, although a healthy node has data that it may use. */
-import { type AnyResource, CLUSTER_NODES, CLUSTERS, GUESTS, HOST_OFF_ANNOTATION, manualLock } from "../crds/index.ts";
+import {
+  type AnyResource,
+  CLUSTER_NODES,
+  CLUSTERS,
+  GUEST_MIRRORS,
+  GUESTS,
+  HOST_OFF_ANNOTATION,
+  MIRROR_ANNOTATION,
+  manualLock,
+} from "../crds/index.ts";
 import { NAMESPACE } from "./cluster-objects.ts";
 import type { Writer } from "./disks/disks.ts";
 import type { Health } from "./disks/health.ts";
@@ -38,18 +47,10 @@ export class LateStart {
 
   /** @param usable the healthy nodes with data that the guest may start from without consent */
   check(guest: Writer, resource: AnyResource | undefined, usable: () => Holders): void {
-    const { api, guests, disks, time, nodes } = this.#world;
-    const { spec, status, guest: withoutHa } = resource ?? {};
+    const { api, disks, time, nodes } = this.#world;
+    const { status, guest: withoutHa } = resource ?? {};
     const host = nodes.get(status?.nodeName ?? "");
-    const [cluster] = api.all(CLUSTERS);
-    // A disarm waits for a failover that has begun, so that failover must still finish in time.
-    const delaysDisarm = !cluster?.status?.disarm?.agreed && ["Fence", "Recovery"].includes(status?.state ?? "");
-    const isDisarmed = !withoutHa && cluster?.spec.ha.disarm !== undefined && !delaysDisarm;
-    const isWanted = spec?.state === "Started" && status?.state !== "Freeze" && !isDisarmed;
-    // A guest without HA does not fail over, so it is not expected to run while its host is off.
-    const hasHost = host !== undefined && (host.power || !withoutHa);
-    const isDown = isWanted && hasHost && this.#world.isPrimary(guest.name) && guests.nodesOf(guest.name).length === 0;
-    const holders = isDown && !this.#isLockedByHand(guest) ? usable() : [];
+    const holders = this.#isDown(guest, resource) && !this.#awaitsPerson(guest) ? usable() : [];
     const isCalm =
       this.#health.controls(0) &&
       !this.#health.isAwaited(host?.name ?? "") &&
@@ -79,6 +80,32 @@ export class LateStart {
     const lateMs = time.now - known.since - limit;
     const hadFault = lateMs <= 0;
     this.#judge.check("data.unused", guest.name, time.now - known.downSince > limit && { ...shown, hadFault, lateMs });
+  }
+
+  /** Whether the guest should run, and runs nowhere. */
+  #isDown(guest: Writer, resource: AnyResource | undefined): boolean {
+    const { api, guests, nodes } = this.#world;
+    const { spec, status, guest: withoutHa } = resource ?? {};
+    const host = nodes.get(status?.nodeName ?? "");
+    const [cluster] = api.all(CLUSTERS);
+    // A disarm waits for a failover that has begun, so that failover must still finish in time.
+    const delaysDisarm = !cluster?.status?.disarm?.agreed && ["Fence", "Recovery"].includes(status?.state ?? "");
+    const isDisarmed = !withoutHa && cluster?.spec.ha.disarm !== undefined && !delaysDisarm;
+    const isWanted = spec?.state === "Started" && status?.state !== "Freeze" && !isDisarmed;
+    // A guest without HA does not fail over, so it is not expected to run while its host is off.
+    const hasHost = host !== undefined && (host.power || !withoutHa);
+    return isWanted && hasHost && this.#world.isPrimary(guest.name) && guests.nodesOf(guest.name).length === 0;
+  }
+
+  #awaitsPerson(guest: Writer): boolean {
+    return this.#isLockedByHand(guest) || this.#isMirrorErased(guest);
+  }
+
+  /** After a restore to before its mirror, the guest may run at the peer. It waits until the Mirror is applied again. */
+  #isMirrorErased({ name }: Writer): boolean {
+    const [{ api }, key] = [this.#world, { namespace: NAMESPACE, name }];
+    const isMirrored = api.peek(GUESTS, key)?.metadata.annotations?.[MIRROR_ANNOTATION] !== undefined;
+    return isMirrored && !api.peek(GUEST_MIRRORS, key) && this.#judge.ops.some(({ op }) => op === "store.restore");
   }
 
   #isLockedByHand(guest: Writer): boolean {
