@@ -51,12 +51,6 @@ export class LateStart {
     const { status, guest: withoutHa } = resource ?? {};
     const host = nodes.get(status?.nodeName ?? "");
     const holders = this.#isDown(guest, resource) && !this.#awaitsPerson(guest) ? usable() : [];
-    const isCalm =
-      this.#health.controls(0) &&
-      !this.#health.isAwaited(host?.name ?? "") &&
-      [...nodes.values()].every(
-        ({ name, power }) => !power || (this.#health.isOnline(name, 0) && this.#health.transfers(name, 0)),
-      );
     if (holders.length === 0) return void this.#down.delete(guest);
     const pools = disks.pools.map(({ state }) => state);
     const lives = [...nodes.values()].map(({ life }) => life);
@@ -70,7 +64,8 @@ export class LateStart {
     const waits = [wasConfirmed, hasNode, isPartlyRestored];
     const circumstances = JSON.stringify([pools, lives, waits, recoveryBound]);
     const known = { downSince: time.now, since: time.now, circumstances, ...this.#down.get(guest), wasConfirmed };
-    if (known.circumstances !== circumstances || !isCalm) Object.assign(known, { since: time.now, circumstances });
+    if (known.circumstances !== circumstances || !this.#isCalm(host?.name ?? ""))
+      Object.assign(known, { since: time.now, circumstances });
     this.#down.set(guest, known);
     const backoff = withoutHa ? Math.min(known.since - (guest.newest?.at ?? 0), LONGEST_BACKOFF_MS) : 0;
     const deadline = Math.max(STARTS_WITHIN_MS, recoveryBound + KNOWN_MS);
@@ -95,6 +90,16 @@ export class LateStart {
     // A guest without HA does not fail over, so it is not expected to run while its host is off.
     const hasHost = host !== undefined && (host.power || !withoutHa);
     return isWanted && hasHost && this.#world.isPrimary(guest.name) && guests.nodesOf(guest.name).length === 0;
+  }
+
+  #isCalm(host: string): boolean {
+    return (
+      this.#health.controls(0) &&
+      !this.#health.isAwaited(host) &&
+      [...this.#world.nodes.values()].every(
+        ({ name, power }) => !power || (this.#health.isOnline(name, 0) && this.#health.transfers(name, 0)),
+      )
+    );
   }
 
   #awaitsPerson(guest: Writer): boolean {
