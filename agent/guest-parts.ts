@@ -4,8 +4,9 @@ import type { Guest } from "../crds/index.ts";
 import type { NodeCaches } from "./caches.ts";
 import { answeringMembers } from "./cluster/corosync/index.ts";
 import type { NodeContext } from "./context.ts";
+import { Inventory } from "./disks/inventory/index.ts";
+import { isHeldElsewhere, Leftovers } from "./disks/leftovers/index.ts";
 import { Seeds } from "./guests/cloud-init/index.ts";
-import { type ConsoleSessions, nodeConsoles } from "./guests/console/index.ts";
 import {
   type GuestDriver,
   GuestHealth,
@@ -21,13 +22,20 @@ import {
   whyHangIsSpared,
 } from "./guests/drivers/index.ts";
 import { Images } from "./guests/images/index.ts";
+import { NodeHistory } from "./guests/usage/index.ts";
+import { otherMembers } from "./ha/lrm/index.ts";
+import { type ShutdownLink, shutdownLink } from "./ha/shutdown/index.ts";
+import { programOnHost } from "./ha/watchdog/index.ts";
+import type { HostParts, LrmHooks } from "./host-parts.ts";
+import { NodeMirrors, type PeerNetwork } from "./mirrors/index.ts";
+import { type ConsoleSessions, nodeConsoles } from "./operations/console/index.ts";
 import {
   clusterRecords,
   HostMechanics,
   LiveMigrations,
   type Mechanics,
   MigrationMarks,
-} from "./guests/migration/index.ts";
+} from "./operations/migration/index.ts";
 import {
   Departures,
   GuestMedia,
@@ -36,26 +44,18 @@ import {
   HotVolumes,
   StartChecks,
   stoppedGuests,
-} from "./guests/owner/index.ts";
-import { NodeHistory } from "./guests/usage/index.ts";
-import { otherMembers } from "./ha/lrm/index.ts";
-import { type ShutdownLink, shutdownLink } from "./ha/shutdown/index.ts";
-import { programOnHost } from "./ha/watchdog/index.ts";
-import type { HostParts, LrmHooks } from "./host-parts.ts";
+} from "./operations/owner/index.ts";
+import { RecoveryPoints } from "./operations/recovery-points/index.ts";
+import { type DiskCopier, HostCopier, MoveReports, VolumeMoves } from "./operations/volume-moves/index.ts";
 import type { NodeAgentOptions } from "./options.ts";
 import { forgetLastBackups, NodeBackups } from "./protection/backups/index.ts";
 import { watchDrills } from "./protection/drills/index.ts";
 import { ConsistentSets, forgetDeletedSets, nodeSnapshots } from "./protection/snapshots/index.ts";
 import { forgetHandover, NodeReplication, SnapshotMutex } from "./replication/jobs/index.ts";
-import { NodeMirrors, type PeerNetwork } from "./replication/mirrors/index.ts";
-import { RecoveryPoints } from "./replication/recovery-points/index.ts";
 import { NodeSync, SyncCopies, type SyncMechanics, type SyncParts } from "./replication/sync/index.ts";
 import { TransferSlots } from "./runtime/index.ts";
 import { forgetIdleStamp, StorageTrials } from "./storage/drivers/index.ts";
 import { DiskExports } from "./storage/exports/index.ts";
-import { Inventory } from "./storage/inventory/index.ts";
-import { isHeldElsewhere, Leftovers } from "./storage/leftovers/index.ts";
-import { type DiskCopier, HostCopier, MoveReports, VolumeMoves } from "./storage/volume-moves/index.ts";
 
 /** The agent's components that run, move and protect guests. A simulated host lacks the optional ones. */
 export interface GuestParts {

@@ -6,12 +6,12 @@ import type { NodeCaches } from "./caches.ts";
 import { CorosyncObserver } from "./cluster/corosync/index.ts";
 import { podSecretReader } from "./cluster/identity/index.ts";
 import { QDevice } from "./cluster/qdevice/index.ts";
-import { ResetWatch } from "./cluster/status/index.ts";
 import type { NodeContext } from "./context.ts";
-import { Barrier, Ledger } from "./ha/ledger/index.ts";
 import { ClusterStartup, HostSightings, ShutdownWatch } from "./ha/shutdown/index.ts";
 import { KeeperSupervisor } from "./ha/watchdog/index.ts";
+import { Barrier, Ledger } from "./ledger/index.ts";
 import type { NodeAgentOptions } from "./options.ts";
+import { ResetWatch } from "./reports/status/index.ts";
 import { GuestLocks } from "./runtime/index.ts";
 import { type OpenStorage, Storages } from "./storage/drivers/index.ts";
 

@@ -8,12 +8,12 @@ import { clusterClock } from "../lib/remote-clock.ts";
 import { HostAssignment } from "./cluster/assignment/index.ts";
 import { SignInWatch } from "./cluster/identity/index.ts";
 import { Guests, lowerGuestPriority } from "./guests/drivers/index.ts";
-import { namespaceWithMoves } from "./guests/migration/index.ts";
 import { isPreparingForShutdown } from "./ha/shutdown/index.ts";
 import { RESUME_MS, resumeHeldGuests } from "./held-guests.ts";
 import { type Host, type HostLock, localHost, ownRelease, podHost, takeHostLock } from "./host/index.ts";
 import { releaseStartedPages } from "./keeper/index.ts";
 import { NodeAgent, type NodeAgentOptions } from "./node-agent.ts";
+import { namespaceWithMoves } from "./operations/migration/index.ts";
 import { list, loop, PATHS, StateFile, text } from "./runtime/index.ts";
 
 const USAGE = `usage: quorate agent --node-name NAME [--mode DaemonSet|SystemdUnit] [--kubeconfig FILE] [--metrics-port PORT]

@@ -1,14 +1,14 @@
 import { NodeCaches } from "./caches.ts";
 import { CorosyncKey, KeyReport, Membership } from "./cluster/membership/index.ts";
 import { Prechecks } from "./cluster/prechecks/index.ts";
-import { AdoptionScanner, hostAddresses, NodeEvents, NodeReport } from "./cluster/status/index.ts";
 import type { NodeContext } from "./context.ts";
+import { Shares } from "./disks/inventory/index.ts";
 import { type GuestParts, guestParts } from "./guest-parts.ts";
 import { Fencing } from "./ha/fencing/index.ts";
 import { otherMembers } from "./ha/lrm/index.ts";
 import { type HostParts, hostParts, type LrmHooks, nodeContext } from "./host-parts.ts";
 import type { NodeAgentOptions } from "./options.ts";
-import { Shares } from "./storage/inventory/index.ts";
+import { AdoptionScanner, hostAddresses, NodeEvents, NodeReport } from "./reports/status/index.ts";
 
 export type NodeParts = ReturnType<typeof nodeParts>;
 

@@ -20,7 +20,7 @@ const parts: Record<string, Part> = {
   },
   check: {
     summary: "check the prerequisites of this host",
-    run: async (a) => (await import("../agent/cluster/host-check/main.ts")).main(a),
+    run: async (a) => (await import("../agent/reports/host-check/main.ts")).main(a),
   },
   "read-export": {
     summary: "read an export from a BackupStore (run by kubectl quorate export --from-store)",

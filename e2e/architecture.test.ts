@@ -52,6 +52,10 @@ function shippedIn(folder: string): Source[] {
   return found;
 }
 
+/** The agent's topic folders. Each may import only those before it. */
+const AGENT_TOPICS =
+  "keeper host runtime storage peer ledger guests cluster protection replication disks operations mirrors ha reports";
+
 /** The wording and the names by which a file shows that it knows of etcd restores. */
 const RESTORE_KNOWLEDGE = [
   /etcd.{0,20}restor|restor.{0,20}etcd|etcd backup|backup of etcd|WentBack|WENT_BACK|went-back|storeMark/,
@@ -66,17 +70,17 @@ const MAY_KNOW_OF_RESTORES = {
   "agent/guests/drivers": "device-faults guest-records guest-watch index",
   "agent/guests/drivers/container": "hot-interfaces",
   "agent/guests/drivers/qemu": "live-changes",
-  "agent/guests/owner": "hot-volumes",
-  "agent/ha/ledger": "barrier entries file index ledger witnesses",
+  "agent/operations/owner": "hot-volumes",
+  "agent/ledger": "barrier entries file index ledger witnesses",
   "agent/ha/lrm": `inputs lrm-options lrm node-lease node-leases node-lrm restore-wait start-gate
     stray-supervisor`,
   "agent/ha/lrm/step": "lease-history lease may-start restore-wait types world",
   "agent/protection/snapshots": "restores",
   "agent/replication/jobs/transfer": "admission",
-  "agent/replication/mirrors": "contact exchange parts receiver volumes",
-  "agent/replication/recovery-points": "point",
+  "agent/mirrors": "contact exchange parts receiver volumes",
+  "agent/operations/recovery-points": "point",
   "agent/replication/sync": "copies target",
-  "agent/storage/leftovers": "checks parts",
+  "agent/disks/leftovers": "checks parts",
   controllers: "binding controllers",
   "controllers/guests": "ledgers",
   "controllers/ha": `beginning cluster-crm cluster-watch data-loss effect-writes emit-events fence-orders idle
@@ -195,6 +199,18 @@ describe("the architecture rules", () => {
       assert.deepEqual(others, []);
     });
   }
+
+  it("the agent's topic folders import each other in one direction", () => {
+    const topicOf = (file: string) => /^agent\/([^/]+)\//.exec(file)?.[1];
+    const order = AGENT_TOPICS.split(" ");
+    const inTopics = shipped.filter(({ file }) => topicOf(file));
+    assert.deepEqual(new Set(inTopics.map(({ file }) => topicOf(file))), new Set(order));
+    const rank = (file: string) => order.indexOf(topicOf(file) ?? "");
+    const upward = inTopics.flatMap(({ file, imports }) =>
+      imports.filter(({ of }) => rank(of) > rank(file)).map(({ of, line }) => `${file}:${line} ${of}`),
+    );
+    assert.deepEqual(upward, []);
+  });
 
   it("the pure folders use no clock, randomness or process state", () => {
     const impure = /\b(Date\.now|new Date\(\)|Math\.random|setTimeout|setInterval|process\.|performance\.|systemClock)/;

@@ -1,6 +1,6 @@
 /** Deliberate HA bugs, to test that the simulator detects them. Each disables all safeguards against one failure. */
 
-import type { StartPermit } from "../agent/guests/owner/index.ts";
+import type { StartPermit } from "../agent/operations/owner/index.ts";
 import { deriveTimings } from "../controllers/ha/step/index.ts";
 import {
   CLUSTER_NODES,

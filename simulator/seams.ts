@@ -1,10 +1,10 @@
 /** Hooks for injecting deliberate bugs: each alters what a component of the simulated cluster reads or writes. */
 
 import type { NodeCaches } from "../agent/caches.ts";
-import type { GuestOwner } from "../agent/guests/owner/index.ts";
 import type { Host } from "../agent/host/index.ts";
 import type { HostParts } from "../agent/host-parts.ts";
 import type { KeeperTransport, QuorumState } from "../agent/keeper/index.ts";
+import type { GuestOwner } from "../agent/operations/owner/index.ts";
 import type { ReplicationTarget } from "../agent/replication/jobs/index.ts";
 import type { KubeApi, KubeObject, ObjectKey, ResourceType, WatchEvent } from "../lib/kube/index.ts";
 

@@ -1,8 +1,8 @@
 /** Today's rules draw the same conclusions from the data of 0.3.0 as that release did. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { readLedger } from "../../agent/ha/ledger/file.ts";
 import { FakeHost } from "../../agent/host/testing/fake-host.ts";
+import { readLedger } from "../../agent/ledger/file.ts";
 import { isIncludedIn, SyncCopies } from "../../agent/replication/sync/copies.ts";
 import { asStamp } from "../../agent/storage/drivers/stamp.ts";
 import * as api from "../../crds/index.ts";

@@ -1,11 +1,11 @@
-/** An etcd restore with reboots and silent agents (agent/ha/ledger/ledger.pml), checked by spin. Each rule is needed. */
+/** An etcd restore with reboots and silent agents (agent/ledger/ledger.pml), checked by spin. Each rule is needed. */
 import assert from "node:assert/strict";
 import { resolve } from "node:path";
 import { describe, it } from "node:test";
 import { LONG } from "../../lib/testing/long.ts";
 import { search } from "./spin.ts";
 
-const model = resolve(import.meta.dirname, "../../agent/ha/ledger/ledger.pml");
+const model = resolve(import.meta.dirname, "../../agent/ledger/ledger.pml");
 
 const HOSTS_BY_DEFECT = { NO_COUNT: 3, NO_MAJORITY: 2, NO_CLAIMS: 2, STAYS_SURE: 2, IGNORES_GAP: 3, NO_WITNESSES: 2 };
 

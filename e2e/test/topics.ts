@@ -20,8 +20,8 @@ const labs = (...names: string[]): string[] => names.map((name) => `e2e/scenario
 const replication = (...names: string[]): string[] =>
   names.map((name) => `agent/replication/jobs/${name}.host.test.ts`);
 
-const COPIER = "agent/storage/volume-moves/host-copier.host.test.ts";
-const MIRROR_DATA = "agent/replication/mirrors/receiver.host.test.ts";
+const COPIER = "agent/operations/volume-moves/host-copier.host.test.ts";
+const MIRROR_DATA = "agent/mirrors/receiver.host.test.ts";
 const ZFS_CONTRACT = "agent/storage/drivers/zfs/zfs-conformance.host.test.ts";
 const FEW_RUNS = replication("run", "removal", "guest-mark");
 const ADOPTION = ["agent/guests/adoption/adoption.host.test.ts"];
@@ -199,7 +199,7 @@ export const SUITES: Readonly<Record<string, Readonly<Record<string, Topic>>>> =
   },
   migrate: {
     "live-simulated": { also: ["simulator/live/live.test.ts"] },
-    "live-mechanics": { only: ["agent/guests/migration/mechanics/mechanics.host.test.ts"] },
+    "live-mechanics": { only: ["agent/operations/migration/mechanics/mechanics.host.test.ts"] },
     live: { only: labs("live") },
     "live-faults": { only: labs("live-faults") },
     "zvol-live": { only: ["e2e/lab/zfs-host/zvol-live.lab.test.ts"] },

@@ -1,5 +1,5 @@
 import type { Command } from "commander";
-import type { HostCheck } from "../../agent/cluster/host-check/index.ts";
+import type { HostCheck } from "../../agent/reports/host-check/index.ts";
 import { CLUSTER_NODES, CLUSTERS, type Cluster, GUESTS } from "../../crds/index.ts";
 import { ForbiddenError } from "../../lib/kube/index.ts";
 import { listIfServed } from "../shared/cluster-view.ts";

@@ -1,4 +1,4 @@
-import type { Finding } from "../../agent/cluster/host-check/index.ts";
+import type { Finding } from "../../agent/reports/host-check/index.ts";
 import { readControlPlane, redundancyOf } from "../../controllers/control-plane/index.ts";
 import { GUESTS } from "../../crds/index.ts";
 import { ForbiddenError } from "../../lib/kube/index.ts";

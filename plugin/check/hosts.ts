@@ -1,5 +1,5 @@
 /** Checks hosts by running `quorate check` in their agents' pods, which works before they have a ClusterNode. */
-import type { HostCheck } from "../../agent/cluster/host-check/index.ts";
+import type { HostCheck } from "../../agent/reports/host-check/index.ts";
 import type { Cluster } from "../../crds/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
 import { NODES, PODS, type Pod } from "../../lib/kube/index.ts";

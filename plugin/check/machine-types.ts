@@ -2,7 +2,7 @@
  * Finds guests whose pinned QEMU machine type may vanish in an upgrade: QEMU removes types after six years, and Ubuntu
  * drops its release-specific ones. Pure.
  */
-import type { Finding } from "../../agent/cluster/host-check/index.ts";
+import type { Finding } from "../../agent/reports/host-check/index.ts";
 import type { ClusterNode, Guest } from "../../crds/index.ts";
 
 /** Warn of a machine type that is this many major QEMU releases (one a year) old. QEMU removes it after six. */

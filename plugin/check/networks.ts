@@ -1,6 +1,6 @@
 /** Finds the networks that suit corosync links, and each host's address in them. Pure. */
 import ipaddr from "ipaddr.js";
-import type { AddressDetails, HostCheck } from "../../agent/cluster/host-check/index.ts";
+import type { AddressDetails, HostCheck } from "../../agent/reports/host-check/index.ts";
 import { lacksSubnet } from "../../lib/networks.ts";
 
 export type Hosts = ReadonlyMap<string, HostCheck>;

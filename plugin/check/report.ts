@@ -1,6 +1,6 @@
 /** Builds and renders the report of `kubectl quorate check` from the hosts' results. Pure. */
 import ipaddr from "ipaddr.js";
-import type { Finding, HostCheck } from "../../agent/cluster/host-check/index.ts";
+import type { Finding, HostCheck } from "../../agent/reports/host-check/index.ts";
 import type { ClusterLink } from "../../crds/index.ts";
 import { usageError } from "../shared/failures.ts";
 import type { Style } from "../shared/palette.ts";

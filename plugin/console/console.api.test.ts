@@ -5,11 +5,11 @@ import { appendFileSync, mkdirSync, readdirSync, readFileSync, writeFileSync } f
 import { type AddressInfo, createServer, type Server, type Socket } from "node:net";
 import { after, before, describe, it } from "node:test";
 import { pino } from "pino";
-import { ConsoleSessions } from "../../agent/guests/console/sessions.ts";
 import { machineConsole } from "../../agent/guests/drivers/machine/console.ts";
 import { runtimeFolder } from "../../agent/guests/drivers/names.ts";
 import { History } from "../../agent/guests/usage/history.ts";
 import { FakeHost } from "../../agent/host/testing/fake-host.ts";
+import { ConsoleSessions } from "../../agent/operations/console/sessions.ts";
 import { GuestLocks } from "../../agent/runtime/index.ts";
 import { DiskExports } from "../../agent/storage/exports/index.ts";
 import { agentClient, controllersClient, RELEASE_NAMESPACE, startApiWithAccess } from "../../charts/quorate/testing.ts";

@@ -1,6 +1,6 @@
 /** `kubectl quorate init`: creates a cluster from the hosts that run agents, and waits for quorum. */
 import { type Command, Option } from "commander";
-import type { HostCheck } from "../../agent/cluster/host-check/index.ts";
+import type { HostCheck } from "../../agent/reports/host-check/index.ts";
 import {
   CLUSTER_NAMESPACE_LABEL,
   CLUSTER_NODES,

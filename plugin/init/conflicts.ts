@@ -1,5 +1,5 @@
 /** Keeps `init` from changing a cluster that exists, in Kubernetes or only on the hosts. Pure. */
-import type { HostCheck } from "../../agent/cluster/host-check/index.ts";
+import type { HostCheck } from "../../agent/reports/host-check/index.ts";
 import { type Cluster, findCondition } from "../../crds/index.ts";
 
 /**

@@ -1,7 +1,7 @@
 /** The links that `init` proposes for real interfaces. Each host is a network namespace on Debian's kernel. */
 import assert from "node:assert/strict";
 import { before, describe, it } from "node:test";
-import { addressDetails } from "../../agent/cluster/host-check/index.ts";
+import { addressDetails } from "../../agent/reports/host-check/index.ts";
 import { runOnDebianKernel } from "../../e2e/lab/index.ts";
 import { objectsOf, propose } from "./proposal.ts";
 

@@ -1,7 +1,7 @@
 /** The objects that `kubectl quorate init` proposes for the hosts that it has found. Pure. */
 import { posix } from "node:path";
 import ipaddr from "ipaddr.js";
-import type { HostCheck } from "../../agent/cluster/host-check/index.ts";
+import type { HostCheck } from "../../agent/reports/host-check/index.ts";
 import { CLUSTER_NODES, CLUSTERS, type ClusterStorage, FAST_FAILOVER } from "../../crds/index.ts";
 import { isHostLocalBridge } from "../../lib/networks.ts";
 import { addressesIn, endsOf, flawOf, type Hosts, ownAddresses, sharedNetworks } from "../check/networks.ts";

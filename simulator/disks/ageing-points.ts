@@ -1,5 +1,5 @@
-import { RecoveryPoints } from "../../agent/replication/recovery-points/index.ts";
-import { Leftovers } from "../../agent/storage/leftovers/index.ts";
+import { Leftovers } from "../../agent/disks/leftovers/index.ts";
+import { RecoveryPoints } from "../../agent/operations/recovery-points/index.ts";
 import type { Clock } from "../../lib/clock.ts";
 import type { Disks } from "./disks.ts";
 

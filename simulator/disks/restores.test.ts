@@ -1,7 +1,7 @@
 /** Histories in which the objects or a clock misstate where the newest data are, or how old a copy is. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { Ledger } from "../../agent/ha/ledger/index.ts";
+import { Ledger } from "../../agent/ledger/index.ts";
 import {
   ADOPT_ANNOTATION,
   adoptOn,

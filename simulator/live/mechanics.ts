@@ -9,7 +9,7 @@ import type {
   Route,
   SendOptions,
   Sent,
-} from "../../agent/guests/migration/index.ts";
+} from "../../agent/operations/migration/index.ts";
 import { SILENCE_MS } from "../../agent/peer/index.ts";
 import {
   type Stamp,

@@ -1,5 +1,5 @@
 /** State shared by simulated live migrations: each host's agent, and the faults scheduled for a protocol phase. */
-import type { Move } from "../../agent/guests/migration/index.ts";
+import type { Move } from "../../agent/operations/migration/index.ts";
 import type { Process } from "../process.ts";
 import type { Op } from "../scenario.ts";
 

@@ -1,5 +1,5 @@
 /** The link between two sites. Sockets, certificates and streams are simulated; the request handlers are real. */
-import type { PeerNetwork } from "../../agent/replication/mirrors/index.ts";
+import type { PeerNetwork } from "../../agent/mirrors/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
 import type { PoolAccess } from "../disks/pool-access.ts";
 import type { Transfers } from "../disks/transfers.ts";

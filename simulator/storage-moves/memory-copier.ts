@@ -1,6 +1,6 @@
 import type { Disk } from "../../agent/guests/drivers/index.ts";
+import type { CopyOptions, DiskCopier, DiskPair } from "../../agent/operations/volume-moves/index.ts";
 import { volumeName } from "../../agent/storage/drivers/index.ts";
-import type { CopyOptions, DiskCopier, DiskPair } from "../../agent/storage/volume-moves/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
 import { pathOf, volumeAt } from "../disks/pool.ts";
 import type { PoolAccess } from "../disks/pool-access.ts";

@@ -2,7 +2,6 @@ import { type ConfigLoad, decidedOf, isLeaving } from "../../../crds/index.ts";
 import { QuorateError } from "../../../lib/errors.ts";
 import type { Collaborators, ContextOf, NodeContext } from "../../context.ts";
 import type { GuestWatch } from "../../guests/drivers/index.ts";
-import type { KeeperSupervisor } from "../../ha/watchdog/index.ts";
 import { Recheck } from "../../runtime/index.ts";
 import type { CorosyncObserver } from "../corosync/index.ts";
 import type { CorosyncKey } from "./corosync-key.ts";
@@ -11,7 +10,8 @@ import { mustLeave, recordDeparture, requireNotDeparted } from "./leave.ts";
 
 export interface MembershipOptions extends Pick<NodeContext, "node" | "host" | "clock" | "log" | "caches"> {
   readonly corosync: CorosyncObserver;
-  readonly keeper: KeeperSupervisor;
+  /** See `KeeperSupervisor`. */
+  readonly keeper: { rejoin(): void; remove(): Promise<void>; disarmToLeave(): Promise<void> };
   readonly guests: GuestWatch;
   readonly key: CorosyncKey;
 }

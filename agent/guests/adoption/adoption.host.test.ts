@@ -4,7 +4,6 @@ import { after, before, describe, it } from "node:test";
 import { systemClock } from "../../../lib/clock.ts";
 import { until } from "../../../lib/kube/testing/until.ts";
 import { processLog } from "../../../lib/log.ts";
-import { AdoptionScanner } from "../../cluster/status/adoption-scanner.ts";
 import { GuestSources } from "../../protection/snapshots/sources.ts";
 import { replicate } from "../../replication/jobs/index.ts";
 import {
@@ -17,6 +16,7 @@ import {
   TwoNodes,
   volumeRef,
 } from "../../replication/jobs/testing/index.ts";
+import { AdoptionScanner } from "../../reports/status/adoption-scanner.ts";
 import { IN_KERNEL, listing, makeArchive, ROOT } from "../../storage/drivers/testing/file-systems.ts";
 import { anyZfs, underTest } from "../../storage/drivers/testing/under-test.ts";
 import { importDisks } from "./index.ts";

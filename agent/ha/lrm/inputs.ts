@@ -14,7 +14,7 @@ import type { CorosyncObserver, Quorum } from "../../cluster/corosync/index.ts";
 import type { Membership } from "../../cluster/membership/index.ts";
 import type { NodeContext } from "../../context.ts";
 import type { GuestWatch } from "../../guests/drivers/index.ts";
-import type { LiveMigrations } from "../../guests/migration/index.ts";
+import type { LiveMigrations } from "../../operations/migration/index.ts";
 import type { ClusterStartup, HostSightings, ShutdownWatch } from "../shutdown/index.ts";
 import type { KeeperSupervisor } from "../watchdog/index.ts";
 import { boundHere, effectiveResources, guestsHere } from "./guests.ts";

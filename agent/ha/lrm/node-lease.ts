@@ -26,7 +26,7 @@ import {
   takeLease,
 } from "../../../lib/kube/index.ts";
 import type { NodeContext } from "../../context.ts";
-import type { Ledger } from "../ledger/index.ts";
+import type { Ledger } from "../../ledger/index.ts";
 import { judgeLease, type LeaseHistory, type LeaseSeen, type LeaseVerdict } from "./step/index.ts";
 
 /** The content of a heartbeat: the membership of this host's corosync, and the mode of the LRM. */

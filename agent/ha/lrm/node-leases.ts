@@ -12,7 +12,7 @@ import {
   STORE_WENT_BACK_ANNOTATION,
 } from "../../../crds/index.ts";
 import { type KubeApi, LEASES, type Lease, leaseEpoch, leaseHolder, leaseTerm } from "../../../lib/kube/index.ts";
-import type { WitnessReport } from "../ledger/index.ts";
+import type { WitnessReport } from "../../ledger/index.ts";
 import type { LeaseFact } from "./step/index.ts";
 
 export interface NodeLeaseFact extends LeaseFact, Omit<WitnessReport, "isRenewed"> {

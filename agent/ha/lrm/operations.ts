@@ -3,8 +3,8 @@ import { type ChosenData, GUEST_SHUT_DOWN, isOnDemand, resultMessage } from "../
 import { QuorateError } from "../../../lib/errors.ts";
 import type { NodeCaches } from "../../caches.ts";
 import type { GuestWatch } from "../../guests/drivers/index.ts";
-import type { LiveMigrations } from "../../guests/migration/index.ts";
-import type { GuestOwner, StartPermit } from "../../guests/owner/index.ts";
+import type { LiveMigrations } from "../../operations/migration/index.ts";
+import type { GuestOwner, StartPermit } from "../../operations/owner/index.ts";
 import type { NodeSync } from "../../replication/sync/index.ts";
 import type { SelfShutdowns } from "./self-shutdowns.ts";
 

@@ -11,7 +11,7 @@ import {
 import { type KubeApi, LEASES, type Lease, UnreachableError } from "../../../lib/kube/index.ts";
 import { ManualClock } from "../../../lib/kube/testing/index.ts";
 import { StartRefused } from "../../guests/drivers/index.ts";
-import { Witnesses } from "../ledger/index.ts";
+import { Witnesses } from "../../ledger/index.ts";
 import { StartGate } from "./start-gate.ts";
 import { StraySupervisor } from "./stray-supervisor.ts";
 import { WorkTable } from "./work.ts";

@@ -2,7 +2,7 @@ import type { Guest } from "../../../crds/index.ts";
 import type { Clock } from "../../../lib/clock.ts";
 import { classify } from "../../../lib/errors.ts";
 import { type GuestWatch, StartRefused } from "../../guests/drivers/index.ts";
-import type { StartPermit } from "../../guests/owner/index.ts";
+import type { StartPermit } from "../../operations/owner/index.ts";
 import { sharedCall } from "../../runtime/index.ts";
 import { barrier } from "./barrier.ts";
 import type { StartGate } from "./start-gate.ts";

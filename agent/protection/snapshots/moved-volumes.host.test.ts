@@ -12,9 +12,9 @@ import {
   GUESTS,
   RECOVERY_POINTS,
 } from "../../../crds/index.ts";
-import { RecoveryPoints } from "../../replication/recovery-points/index.ts";
+import { RecoveryPoints } from "../../operations/recovery-points/index.ts";
+import { HostCopier } from "../../operations/volume-moves/index.ts";
 import { btrfsMissing, until } from "../../storage/drivers/testing/index.ts";
-import { HostCopier } from "../../storage/volume-moves/index.ts";
 import { digestOf, quickRepository, VOLUME } from "../backups/testing/index.ts";
 import { DISK_BYTES, Site } from "../backups/testing/site.ts";
 import { GuestSnapshots } from "./guest-snapshots.ts";

@@ -18,7 +18,7 @@ import { RecentMap } from "../../../lib/recent-map.ts";
 import { Identity } from "../../cluster/identity/index.ts";
 import type { Collaborators, ContextOf, NodeContext } from "../../context.ts";
 import { type Guests, type GuestWatch, guestDefinition, vmidOf } from "../../guests/drivers/index.ts";
-import type { Ledger } from "../../ha/ledger/index.ts";
+import type { Ledger } from "../../ledger/index.ts";
 import type { ChannelHandler } from "../../peer/index.ts";
 import { type TransferSlots, watchOf } from "../../runtime/index.ts";
 import { jobVmid } from "../../storage/drivers/index.ts";

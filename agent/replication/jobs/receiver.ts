@@ -1,6 +1,6 @@
 import type { Guest } from "../../../crds/index.ts";
 import type { NodeContext } from "../../context.ts";
-import type { Ledger } from "../../ha/ledger/index.ts";
+import type { Ledger } from "../../ledger/index.ts";
 import { type ChannelHandler, DEFAULT_PORT, type TlsIdentity } from "../../peer/index.ts";
 import { KeyedMutex } from "../../runtime/index.ts";
 import type { VolumeRef } from "../../storage/drivers/index.ts";

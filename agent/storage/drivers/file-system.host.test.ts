@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
 import { systemClock } from "../../../lib/clock.ts";
+import { compare } from "../../operations/recovery-points/compare.ts";
 import { ConsistentSets } from "../../protection/snapshots/index.ts";
 import { replicate, SnapshotMutex } from "../../replication/jobs/index.ts";
 import {
@@ -12,7 +13,6 @@ import {
   TwoNodes,
   volumeRef,
 } from "../../replication/jobs/testing/index.ts";
-import { compare } from "../../replication/recovery-points/compare.ts";
 import { type FileSystem, type GuestVolume, openScratch, removeScratch, stampOfRun } from "./index.ts";
 import { FILE_SYSTEM, IN_KERNEL, listing, makeArchive, OTHER_MAP, ROOT } from "./testing/file-systems.ts";
 import { anyStorage, underTest } from "./testing/under-test.ts";

@@ -2,10 +2,10 @@
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
 import type { Cluster, ClusterStorage } from "../../../crds/index.ts";
+import { Shares } from "../../disks/inventory/index.ts";
 import { ImageStore } from "../../guests/images/store.ts";
 import type { Host } from "../../host/index.ts";
 import { PATHS } from "../../runtime/index.ts";
-import { Shares } from "../inventory/index.ts";
 import { copyDifferences, fillFileSystem } from "./file-system.ts";
 import { Storages } from "./storages.ts";
 import { carry, snapshot } from "./testing/conformance.ts";

@@ -1,6 +1,6 @@
 /** The link and the data path of an agent's mirrors, as a process at one site. Nothing is recorded. */
 import { podHost } from "../../../agent/host/index.ts";
-import { FixedSite, type Pairing } from "../../../agent/replication/mirrors/testing/index.ts";
+import { FixedSite, type Pairing } from "../../../agent/mirrors/testing/index.ts";
 import { openStorage } from "../../../agent/storage/drivers/testing/open-storage.ts";
 import { answerParent } from "../child.ts";
 

@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { siteIdentity } from "../../../agent/replication/mirrors/testing/index.ts";
+import { siteIdentity } from "../../../agent/mirrors/testing/index.ts";
 import { stampOfRun } from "../../../agent/storage/drivers/index.ts";
 import { type StorageHost, startZfsFuseHost, zfsFuseMissing } from "../../../agent/storage/drivers/testing/index.ts";
 import { openStorage } from "../../../agent/storage/drivers/testing/open-storage.ts";

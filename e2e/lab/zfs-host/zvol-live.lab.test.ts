@@ -3,7 +3,7 @@ import { resolve } from "node:path";
 import { test } from "node:test";
 import { onKernelZfs, playOnZfs } from "./play-on-zfs.ts";
 
-const CASES = resolve(import.meta.dirname, "../../../agent/guests/migration/mechanics/mechanics.host.test.ts");
+const CASES = resolve(import.meta.dirname, "../../../agent/operations/migration/mechanics/mechanics.host.test.ts");
 
 test("a machine moves live between the zvols of two pools, without a copy and with one", onKernelZfs, async (t) => {
   const printed = await playOnZfs(CASES, ["n1", "n2"]);

@@ -8,7 +8,7 @@ import { after, afterEach, before, describe, it } from "node:test";
 import { load, loadAll } from "js-yaml";
 import { pino } from "pino";
 import { WebSocket } from "ws";
-import { ConsoleSessions } from "../../../agent/guests/console/sessions.ts";
+import { ConsoleSessions } from "../../../agent/operations/console/sessions.ts";
 import { agentClient, RELEASE_NAMESPACE, startApiWithAccess } from "../../../charts/quorate/testing.ts";
 import { startRelay } from "../../../controllers/relay/server.ts";
 import {

@@ -4,8 +4,8 @@
  */
 import assert from "node:assert/strict";
 import { systemClock } from "../../../../lib/clock.ts";
+import { HostCopier } from "../../../operations/volume-moves/index.ts";
 import { openStorage } from "../../../storage/drivers/testing/open-storage.ts";
-import { HostCopier } from "../../../storage/volume-moves/index.ts";
 import { activateVolumes, type GuestDefinition, Guests, machineProcess } from "../index.ts";
 import { host } from "./pool-node.ts";
 

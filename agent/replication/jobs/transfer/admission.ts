@@ -1,6 +1,6 @@
 import type { ClusterNode, Guest } from "../../../../crds/index.ts";
 import { QuorateError } from "../../../../lib/errors.ts";
-import type { Ledger } from "../../../ha/ledger/index.ts";
+import type { Ledger } from "../../../ledger/index.ts";
 
 /** Whether another node may list or change this node's copy of a guest. */
 export type Verdict =

@@ -1,0 +1,124 @@
+import {
+  CLUSTERS,
+  findCondition,
+  isSettlingRestore,
+  LEDGER_ANNOTATION,
+  nodeLeaseName,
+  openRequestOf,
+  parseLedger,
+  REPLICATION_JOBS,
+  STORE_WENT_BACK,
+} from "../../crds/index.ts";
+import { QuorateError } from "../../lib/errors.ts";
+import { type KubeClient, LEASES, subscribeToFingerprints } from "../../lib/kube/index.ts";
+import type { NodeContext } from "../context.ts";
+import { sharedCall, type Watches } from "../runtime/index.ts";
+import type { Ledger } from "./ledger.ts";
+
+interface BarrierOptions {
+  readonly ledger: Pick<Ledger, "isAhead" | "isLeaseRestored" | "primaryEpochs" | "recordChange">;
+  /** Whether the LRM holds its Lease, has heard enough other hosts, and has reloaded the caches since. */
+  readonly isCurrent: () => boolean;
+}
+
+/**
+ * Keeps objects that may come from an etcd backup away from the work that changes disks and backups. It is closed after
+ * a boot or a gap in Lease renewals until a restore is ruled out, and after a restore until the cluster has recovered.
+ */
+export class Barrier {
+  /**
+   * The context for work that changes data. Its uncached reads throw `Locked` unless the barrier is open, so such work
+   * only has to read its request again before it acts.
+   */
+  readonly guarded: NodeContext & { readonly watches: Watches };
+  readonly #context: NodeContext;
+  readonly #options: BarrierOptions;
+  /** How often the barrier was found closed. */
+  #closures = 0;
+  #conditionTime: string | undefined;
+
+  constructor(context: NodeContext, options: BarrierOptions) {
+    this.#context = context;
+    this.#options = options;
+    // The ledger is saved when a request changes or ends, so that its revival is detected even after a reboot.
+    const follow: Watches["follow"] = (type, cache) =>
+      subscribeToFingerprints(
+        cache,
+        (object) => openRequestOf(type, object),
+        () => options.ledger.recordChange(),
+      );
+    follow(REPLICATION_JOBS, context.caches.watchedJobs);
+    this.guarded = { ...context, client: this.#guard(context.client), watches: { client: context.client, follow } };
+  }
+
+  get isOpen(): boolean {
+    const { ledger, isCurrent } = this.#options;
+    const isOpen = isCurrent() && !isSettlingRestore(this.#context.caches.cluster()) && !ledger.isAhead;
+    if (!isOpen) this.#closures += 1;
+    return isOpen;
+  }
+
+  /** Whether the controllers have begun or ended a recovery since the last call. All reports must then be repeated. */
+  needsReports(): boolean {
+    const before = this.#conditionTime;
+    this.#conditionTime = this.#condition?.lastTransitionTime;
+    return this.#conditionTime !== before;
+  }
+
+  /** Whether etcd was ever restored. */
+  get hasRisen(): boolean {
+    return this.#condition !== undefined;
+  }
+
+  get #condition() {
+    return findCondition(this.#context.caches.cluster(), STORE_WENT_BACK);
+  }
+
+  /**
+   * By mirror id: the last epoch in which this site was the primary, if a restore may have erased that. It is read from
+   * all hosts' ledgers, because this host may have missed a promotion. @throws ApiError
+   */
+  async primaryEpochs(): Promise<ReadonlyMap<string, number>> {
+    const { client, namespace } = this.#context;
+    if (this.isOpen && !this.hasRisen) return new Map();
+    const { items } = await client.list(LEASES, { namespace });
+    const entries = items.flatMap(({ metadata }) => parseLedger(metadata.annotations?.[LEDGER_ANNOTATION]));
+    return this.#options.ledger.primaryEpochs(entries);
+  }
+
+  /** Runs uncached reads, and tells whether their result is certainly not from a backup. @throws ApiError */
+  async vouchFor<T>(read: () => Promise<T>): Promise<{ result: T; isVouched: boolean }> {
+    const [wasOpen, closures] = [this.isOpen, this.#closures];
+    const result = await read();
+    const isVouched = wasOpen && !(await this.#showsRestore()) && this.isOpen && closures === this.#closures;
+    return { result, isVouched };
+  }
+
+  /** The next Lease renewal and the cached Cluster would both show a restore too late. */
+  readonly #showsRestore = sharedCall(async (): Promise<boolean> => {
+    const { client, caches, namespace, node } = this.#context;
+    const cached = caches.claimant();
+    const [isBehind, cluster] = await Promise.all([
+      this.#options.ledger.isLeaseRestored(() => client.get(LEASES, { namespace, name: nodeLeaseName(node) })),
+      cached && client.get(CLUSTERS, cached.metadata),
+    ]);
+    return isBehind || isSettlingRestore(cluster);
+  });
+
+  #guard(client: KubeClient): KubeClient {
+    const checked = async (read: () => Promise<unknown>) => {
+      const answer = this.isOpen ? await this.vouchFor(read) : undefined;
+      if (answer?.isVouched) return answer.result;
+      const message = `${this.#context.node} cannot rule out an etcd restore yet. If this lasts, bring the other hosts back, or confirm that they are off`;
+      throw new QuorateError("Locked", message);
+    };
+    return new Proxy(client, {
+      get: (target, name) => {
+        const member = Reflect.get(target, name);
+        if (typeof member !== "function") return member;
+        const isRead = name === "get" || name === "list";
+        return isRead ? (...args: unknown[]) => checked(() => member.apply(target, args)) : member.bind(target);
+      },
+    });
+  }
+}
