@@ -52,6 +52,9 @@ function shippedIn(folder: string): Source[] {
   return found;
 }
 
+/** How many functions exceed the complexity limit, in the files that biome-exceptions.json lists. */
+const COMPLEX_FUNCTIONS = 129;
+
 /** The agent's topic folders. Each may import only those before it. */
 const AGENT_TOPICS =
   "keeper host runtime storage peer ledger guests cluster protection replication disks operations mirrors ha reports";
@@ -336,6 +339,21 @@ describe("the architecture rules", () => {
         functions.filter(({ lines }) => lines > 70).map(({ name, line, lines }) => `${file}:${line} ${name}: ${lines}`),
       );
     assert.deepEqual(long, []);
+  });
+
+  it("the exceptions to the complexity limit only shrink, and include none in HA, adoption or replication", () => {
+    const listed: string[] = JSON.parse(readFileSync(join(root, "biome-exceptions.json"), "utf8")).overrides[0]
+      .includes;
+    // With `--only`, Biome applies the rule to the exceptions too.
+    const args = ["lint", "--only=complexity/noExcessiveCognitiveComplexity", "--reporter=json", ...listed];
+    const report = execFileSync("node_modules/.bin/biome", args, { cwd: root, encoding: "utf8", stdio: "pipe" });
+    const complex: string[] = JSON.parse(report).diagnostics.map(({ location }) => location.path);
+    const core = /^(agent|controllers|plugin)\/(ha|keeper|ledger|replication|mirrors)\/|adopt|^controllers\/guests\//;
+    assert.deepEqual(
+      { obsolete: listed.filter((file) => !complex.includes(file)), core: listed.filter((file) => core.test(file)) },
+      { obsolete: [], core: [] },
+    );
+    assert.equal(complex.length, COMPLEX_FUNCTIONS, "lower COMPLEX_FUNCTIONS when you simplify one; never raise it");
   });
 
   it("unit and API tests wait for conditions, never for time to pass", () => {
