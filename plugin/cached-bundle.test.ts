@@ -30,6 +30,7 @@ test("the plugin runs from a cached bundle that follows its sources, and also wi
   assert.match(help([]), /show the cluster/);
   const first = inodes();
   assert.equal(first.length, 2);
+  assert.ok(!fs.readFileSync(cached()[1], "utf8").includes("opentelemetry"), "the bundle has the servers' metrics");
   assert.match(help([]), /show the cluster/);
   assert.deepEqual(inodes(), first);
 
