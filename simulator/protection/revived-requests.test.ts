@@ -2,8 +2,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import {
+  BACKUP_STORES,
   BACKUPS,
   DISK_INVENTORIES,
+  findCondition,
   GUEST_SNAPSHOTS,
   GUESTS,
   RECOVERY_POINTS,
@@ -58,6 +60,13 @@ test("a revived promotion of a recovery point leaves the disk unchanged", async 
     world.api.all(RECOVERY_POINTS).map(({ spec }) => spec.state),
     ["Kept"],
   );
+});
+
+test("a BackupStore stays ready while its agent waits at the barrier", async () => {
+  const ready = (world) => findCondition(first(world, BACKUP_STORES), "Ready");
+  let before: unknown;
+  const world = await play({ 10: (world) => (before = ready(world)), 12: KILL, 24: START[0], 30: START }, 45);
+  assert.deepEqual([ready(world).status, ready(world)], ["True", before]);
 });
 
 if (LONG) {

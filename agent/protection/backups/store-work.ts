@@ -41,6 +41,8 @@ export async function serveStore(parts: BackupParts, store: BackupStore, signal:
   } catch (error) {
     signal.throwIfAborted();
     const { reason, message } = classify(error);
+    // This node must wait, as after each start of its agent. That says nothing about the store.
+    if (reason === "Locked") throw error;
     await setCondition(parts, store, { type: "Ready", status: "False", reason, message });
     await patchStatus(parts, BACKUP_STORES, store, answered);
     throw error;
