@@ -33,7 +33,7 @@ import { proofWrite } from "./proof-display.ts";
 import { observationOf } from "./readiness.ts";
 import { type OnRecord, readInventories, readOnRecord } from "./reading.ts";
 import { spentResults } from "./records.ts";
-import { withdrawRevivedRequests } from "./revived-requests.ts";
+import { withdrawRemovals, withdrawRevivedRequests } from "./revived-requests.ts";
 import { runEndOf } from "./run-ends.ts";
 import { sideWrites, writesBeside } from "./side-writes.ts";
 import {
@@ -247,7 +247,7 @@ export class ClusterCrm {
     const { restMs, check } = this.#plannedRest(objects, result, view, moment, leadership);
     const { storeWentBack } = result.state;
     const wentBack = view.quorate && storeWentBack !== undefined && storeWentBack.since !== before.storeWentBack?.since;
-    if (storeWentBack === undefined) this.#withdrawnFor.clear();
+    if (storeWentBack === undefined) await this.#endWithdrawals(before, signal);
     // The withdrawal precedes the record of the etcd restore: a new leader that finds the record may not repeat it.
     const nodes = wentBack ? await this.#withdraw(view, signal) : objects.nodes;
     const effects = withRewrites(result, this.#delayedWrites(objects).stale);
@@ -300,6 +300,11 @@ export class ClusterCrm {
     const nodes = await withdrawRevivedRequests(this.#options, signal);
     for (const sign of signs) this.#withdrawnFor.add(sign);
     return nodes;
+  }
+
+  async #endWithdrawals(before: CrmState, signal: AbortSignal): Promise<void> {
+    if (before.storeWentBack !== undefined) await withdrawRemovals(this.#options, signal);
+    this.#withdrawnFor.clear();
   }
 
   /**

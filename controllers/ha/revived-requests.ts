@@ -80,7 +80,6 @@ const REQUESTS: readonly Request[] = [
     annotated(WITHDRAWN_REQUEST_ANNOTATION, `${spec.restoreRequest}`),
   ),
   request(DISK_INVENTORIES, ha, requestsRemoval, () => ({ spec: { remove: null, removeLeftovers: null } })),
-  request(REPLICATION_JOBS, ha, requestsCopyRemoval, () => ({ spec: { removalPolicy: "Keep" } })),
   // Agents create these two kinds again, as Kept, if their data exist.
   request(RECOVERY_POINTS, ha, requestsPromotionOrDiscard, () => "Delete"),
   request(
@@ -89,6 +88,11 @@ const REQUESTS: readonly Request[] = [
     ({ spec }) => spec.state === "Discarded",
     () => "Delete",
   ),
+];
+
+/** Controllers write these without a precondition until they pause, and so can undo or outrun the first withdrawal. */
+const REMOVALS: readonly Request[] = [
+  request(REPLICATION_JOBS, ha, requestsCopyRemoval, () => ({ spec: { removalPolicy: "Keep" } })),
   // The user may have corrected a label since the backup, so the delay of a policy's removal begins again.
   request(HA_RESOURCES, policies, hasAnnotation(UNSELECTED_ANNOTATION), () => annotated(UNSELECTED_ANNOTATION, null)),
   request(REPLICATION_JOBS, policies, hasAnnotation(UNSELECTED_ANNOTATION), () =>
@@ -109,11 +113,24 @@ const REQUESTS: readonly Request[] = [
   ),
 ];
 
+interface Parts {
+  readonly client: KubeApi;
+  readonly clock: Clock;
+  readonly namespace: string;
+}
+
 /** @returns the ClusterNodes afterwards. A status write based on cached ones would undo the withdrawal */
-export async function withdrawRevivedRequests(
-  { client, clock, namespace }: { readonly client: KubeApi; readonly clock: Clock; readonly namespace: string },
-  signal: AbortSignal,
-): Promise<readonly ClusterNode[]> {
+export async function withdrawRevivedRequests(parts: Parts, signal: AbortSignal): Promise<readonly ClusterNode[]> {
+  await withdrawEach([...REQUESTS, ...REMOVALS], parts, signal);
+  return (await parts.client.list(CLUSTER_NODES, { namespace: parts.namespace, signal })).items;
+}
+
+/** Call it before the paused controllers resume. Their delays then begin at the end of the recovery. */
+export function withdrawRemovals(parts: Parts, signal: AbortSignal): Promise<void> {
+  return withdrawEach(REMOVALS, parts, signal);
+}
+
+async function withdrawEach(requests: readonly Request[], { client, clock, namespace }: Parts, signal: AbortSignal) {
   const now = rfc3339(clock.wallMs());
   const withdrawAll = async ({ type, manager, withdraw }: Request) => {
     for (const object of (await client.list(type, { namespace, signal })).items) {
@@ -126,8 +143,7 @@ export async function withdrawRevivedRequests(
       await execute(client, write, { signal });
     }
   };
-  await Promise.all(REQUESTS.map(withdrawAll));
-  return (await client.list(CLUSTER_NODES, { namespace, signal })).items;
+  await Promise.all(requests.map(withdrawAll));
 }
 
 function failedRestore(restore: Restore, now: string): object {
