@@ -460,7 +460,7 @@ describe("a Guest that was recreated after the backup of etcd", () => {
   it("does not take the disks of a successor that runs under another name", async () => {
     const stop = { op: "service.want", service, state: "stopped" };
     const steps = { 12: { op: "snapshot.take", service }, 20: MOVED[20], 22: stop, 60: restore };
-    const world = await worldOf({ guest: { jobs: { node2: { interval: 10 } } }, steps, until: 90, protection: true });
+    const world = await worldOf({ guest: { jobs: { node2: { interval: 10 } } }, steps, until: 105, protection: true });
     world.time.at(35_000, () => {
       const [{ spec, status }] = world.api.all(GUESTS);
       for (const kind of [HA_RESOURCES, GUESTS]) remove(world, kind, service);
