@@ -188,7 +188,7 @@ describe("a stopped guest with disks on several nodes", () => {
     for (const [held, cause] of cases) {
       assert.match(says(told(held)), cause);
       assert.match(says(told(held, "n9")), /^PlaceUnclear: .* kubectl quorate adopt web -n lab --node NODE$/);
-      assert.deepEqual(given(told(held, "n1")), on("n1", 26922, held.n1));
+      assert.deepEqual(given(told(held, "n1")), on("n1", 3, held.n1));
     }
   });
   test("is not bound to older data, or to copies of different moments, even by choice", () => {
@@ -201,33 +201,45 @@ describe("a stopped guest with disks on several nodes", () => {
     const without = (storage, n1 = { disks: [own(1)] }) => ({ hosts: { n1, n2: { missingStorages: [storage] } } });
     const cause = /^PlaceUnclear: .* storage "tank" is missing on n2, .* --node n1$/;
     assert.match(says(told({}, undefined, without("tank"))), cause);
-    assert.deepEqual(given(told({}, "n1", without("tank"))), on("n1", 26921));
+    assert.deepEqual(given(told({}, "n1", without("tank"))), on("n1", 2));
     assert.equal(given(told({}, undefined, without("other"))).nodeName, "n1");
     const running = { disks: [own(1)], guests: [{ name: "web", running: true, vmid: 100 }] };
     assert.equal(given(told({}, undefined, without("tank", running))).nodeName, "n1");
   });
   test("continues without a silent host by choice", () => {
     assert.match(says(told({ n1: own(1) }, undefined, { silent: ["n3"] })), /continue without it: .* --node n1$/);
-    assert.deepEqual(given(told({ n1: own(1) }, "n1", { silent: ["n3"] })), on("n1", 26921));
+    assert.deepEqual(given(told({ n1: own(1) }, "n1", { silent: ["n3"] })), on("n1", 2));
   });
-  test("keeps the chosen data when the lost host returns with runs that no copy had", () => {
-    for (const chosen of [copy(2, 7), own(2)]) {
-      const { run, ...binding } = given(told({ n2: chosen }, "n2", { silent: ["n1"] }));
-      const number = (run?.number ?? 2) + 1;
-      const status = { ...binding, lastNodeName: "n2", run: { number }, volumes: ROOT };
-      const inventories = Object.entries({ n1: 5, n2: number }).map(([name, run]) => ({
-        metadata: { name },
-        status: { disks: [{ ...own(run), role: "Own" }] },
-      }));
-      const sources = { cluster: { spec: { storages: [{ name: "tank" }] } }, inventories, jobs: [], wallMs: 0 };
-      const data = dataByNode({ metadata: { uid: "u" }, spec: { volumes: ROOT }, status }, ["n1", "n2"], sources);
-      assert.deepEqual([data.get("n1").is, data.get("n2").is], ["Older", "Newest"]);
-    }
+  test("does not leave the chosen data for a lost host that returns with runs that no copy had", () => {
+    // The guest's start on n2 stamps its disk. Those of n1 are from this release or from 0.3.0.
+    const cases = [
+      [copy(2, 7), "x@2.7,y", "x"],
+      [own(2), "x", "x@2,z"],
+      [copy(2, 7), "@2.7,y", undefined],
+      [own(2), "@2,y", undefined],
+    ];
+    for (const [chosen, ofChosen, ofLost] of cases)
+      for (const lostRun of [3, 4, 5]) {
+        const { run, ...binding } = given(told({ n2: chosen }, "n2", { silent: ["n1"] }));
+        const number = run.number + 1;
+        const status = { ...binding, lastNodeName: "n2", run: { number }, volumes: ROOT };
+        const held = { n1: { ...own(lostRun), ancestry: ofLost }, n2: { ...own(number), ancestry: ofChosen } };
+        const inventories = Object.entries(held).map(([name, disk]) => ({
+          metadata: { name },
+          status: { disks: [{ ...disk, role: "Own" }] },
+        }));
+        const sources = { cluster: { spec: { storages: [{ name: "tank" }] } }, inventories, wallMs: 0 };
+        const data = dataByNode({ metadata: { uid: "u" }, spec: { volumes: ROOT }, status }, ["n1", "n2"], sources);
+        const [n1, n2] = [data.get("n1"), data.get("n2")];
+        const what = `${ofChosen} and ${ofLost} in run ${lostRun}`;
+        assert.equal(n1.is, "Older", what);
+        assert.equal(n2.isDiverged ? "waits" : n2.is, lostRun > number ? "waits" : "Newest", what);
+      }
   });
   test("is found by the uid of its export where no host remembers it", () => {
     const annotations = { "quorate.dev/exported-uid": "old", "quorate.dev/adopt": "u@n2" };
     const found = given(told({ n2: { ...copy(2, 7), uid: "old" } }, undefined, { annotations }));
-    assert.deepEqual(found, { ...on("n2", 26922, copy(2, 7)), adoptedFrom: ["old"] });
+    assert.deepEqual(found, { ...on("n2", 3, copy(2, 7)), adoptedFrom: ["old"] });
   });
 });
 

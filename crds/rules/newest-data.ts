@@ -93,7 +93,9 @@ function historyOf(guest: Guest, inventories: DataSources["inventories"]): Histo
   const recorded = stateOn(guest, lastNodeName, inventories) ?? states.find(({ run }) => run === number);
   const later = states.filter(({ run = 0 }) => run > number);
   if (later.length > 0) {
-    const head = superseding(later.concat(recorded ?? []));
+    const furthest = superseding(later.concat(recorded ?? []));
+    // A higher number alone must not replace a named branch: an absent host may have counted in another history.
+    const head = furthest && recorded?.ancestry && compare(furthest, recorded) === "Unknown" ? undefined : furthest;
     const unknownRun = Math.max(...later.map(({ run = 0 }) => run));
     // Until a person decides, the recorded branch is preferred, as if it had reached that run too.
     const preferred = head ?? (recorded && { ...recorded, run: unknownRun });
@@ -222,11 +224,11 @@ function isSuperseded(disk: DiskReport | undefined, { unknownRun, isDiverged }: 
   return isDiverged || disk.run < unknownRun || disk.role === "Copy";
 }
 
-/** If stamps without ancestry show one run both here and on the guest's last node, this disk has none of its writes. */
+/** If the guest has run under one number both here and on its last node, this disk has none of that node's writes. */
 function withoutRivalRun(node: string, disk: DiskReport, guest: Guest, { inventories }: DataSources): DiskReport {
   const last = guest.status?.lastNodeName;
   const hasRun = (one: Partial<DiskReport> = {}) =>
-    one.role === "Own" && one.run === disk.run && (one.sequence ?? one.ancestry) === undefined;
+    one.role === "Own" && one.run === disk.run && one.sequence === undefined;
   return node !== last && hasRun(disk) && hasRun(stateOn(guest, last, inventories)) ? { ...disk, final: false } : disk;
 }
 
