@@ -14,7 +14,12 @@ import { allHostsOf, fixtureOf } from "./fixtures.ts";
 import { FIRST, LATEST, NUMBERED, RELEASED, WITH_CLONES } from "./release.ts";
 
 const optionsOf = (properties) => Object.entries(properties).flatMap(([name, value]) => ["-o", `${name}=${value}`]);
-const stampOf = ({ "dev.quorate:stamp": text }) => text && JSON.parse(text);
+/** The stored stamp as it is read: the run that a live migration continued becomes its ancestry. */
+function stampOf({ "dev.quorate:stamp": text }) {
+  if (text === undefined) return undefined;
+  const { continues, ...stamp } = JSON.parse(text);
+  return continues === undefined ? stamp : { ...stamp, ancestry: `@${continues},` };
+}
 
 it("reads each dataset's owner and role, and each snapshot's job and marks", {
   skip: zfsFuseMissing(),

@@ -242,7 +242,9 @@ describe("two sites", () => {
   });
 
   it("recover it at its site when its host is lost during the handover", async () => {
-    using sites = await TwoSites.mirrored({ hosts: 3, service: { jobs: { a2: { interval: 5 } } } });
+    // The guest is stopped by then, and its copy lacks its last writes. By default, that failover needs consent.
+    const service = { jobs: { a2: { interval: 5 } }, prefers_availability: true };
+    using sites = await TwoSites.mirrored({ hosts: 3, service });
     await sites.run(10);
     sites.onPhase = (_, phase) => {
       if (phase !== "Sending") return;

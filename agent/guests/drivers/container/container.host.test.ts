@@ -199,7 +199,10 @@ describe("a container of LXC", { skip }, () => {
       assert.deepEqual([pendingChanges, await sh("ls /sys/class/net | grep -c ^q")], [["container.networks"], "2"]);
     }
     const restored = await driver.reconcile({ ...ct, spec: { ...ct.spec, networks: [eth1] } }, { keepsDevices: true });
-    assert.match(`${restored.obstacle.message} ${await links()}`, /"eth0" is not removed: the Guest .* eth0 eth1$/);
+    assert.match(
+      `${restored.obstacle.message} ${await links()}`,
+      /"eth0" is not removed: the Guest's spec is older .* eth0 eth1$/,
+    );
     assert.deepEqual([(await reconcile(eth1)).pendingChanges, await links()], [[], "eth1"]);
     assert.match(await inside("ping -c1 192.0.2.1"), /1 packets received/);
 
