@@ -245,10 +245,16 @@ describe("the membership controller", { skip }, () => {
     );
     history.length = 0;
     await controlPlane.kubectl(["delete", "clusternode", "n4", "-n", namespace, "--wait=false"]);
-    const object = await nodeIs("n4", "Removable", "False Needed");
-    assert.match(
-      object.status?.conditions?.find(({ type }) => type === "Removable")?.message ?? "",
-      /guest web1 on n4: when the node is deleted/,
+    await nodeIs("n4", "Removable", "False Needed");
+    // For a few seconds, the condition only says that the removal has yet to begin.
+    await eventually(
+      "n4 names its guest",
+      () => must(client, CLUSTER_NODES, namespace, "n4"),
+      ({ status }) =>
+        assert.match(
+          status?.conditions?.find(({ type }) => type === "Removable")?.message ?? "",
+          /guest web1 on n4: when the node is deleted/,
+        ),
     );
     await controlPlane.kubectl(["delete", "guest", "web1", "-n", namespace]);
     await eventually(
